@@ -182,7 +182,7 @@ fn an_anchor_that_is_not_reached_or_not_valid_is_reported() {
         "s.json",
         &json!({ "seedstorm": 1, "protocol": "raft", "nodes": 3, "run_for": "1s", "faults": faults }).to_string(),
     );
-    assert!(lab.run(&["run", "s.json"]).err.contains("only unmodified binaries and tokio services have anchors"));
+    assert!(lab.run(&["run", "s.json"]).err.contains("only in unmodified binaries and tokio services"));
 }
 
 #[test]

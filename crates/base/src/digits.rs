@@ -1,4 +1,4 @@
-//! Formats large numbers for people.
+//! Formats numbers for people, alone or with a noun.
 
 /// Formats a number with commas between thousands.
 #[must_use]
@@ -12,4 +12,16 @@ pub fn count(n: u64) -> String {
         text.push(digit);
     }
     text
+}
+
+/// Formats a number and its noun, which gets an `s` unless the number is one.
+#[must_use]
+pub fn plural(n: u64, thing: &str) -> String {
+    format!("{} {thing}{}", count(n), one_or_many(n, "", "s"))
+}
+
+/// Chooses the words that agree with a number, such as "crash" or "crashes", and "is" or "are".
+#[must_use]
+pub const fn one_or_many(n: u64, one: &'static str, many: &'static str) -> &'static str {
+    if n == 1 { one } else { many }
 }

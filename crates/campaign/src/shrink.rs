@@ -401,7 +401,7 @@ fn why(
     let parts = [
         listed(&faults, "fault", "faults"),
         listed(&points, "fault point", "fault points"),
-        listed(&messages, "fixed message", "fixed messages"),
+        listed(&messages, "message fault", "message faults"),
     ];
     let parts: Vec<String> = parts.into_iter().flatten().chain(of("loss")).chain(of("duplicates")).collect();
     let count = needed.iter().filter(|part| part.what.is_fault()).count();

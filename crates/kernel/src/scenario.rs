@@ -126,14 +126,14 @@ pub struct Scenario {
     /// scenario must meet.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub checks: Vec<String>,
-    /// Facts that at least one run of a campaign must report. If one is never reported, the pass is vacuous. Default: a
+    /// Facts that at least one run of a gate must report. If one is never reported, the pass is vacuous. Default: a
     /// list that the protocol defines.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sometimes: Option<Vec<String>>,
     /// Facts that no run may report. Reporting one violates the property `never`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub never: Vec<String>,
-    /// Maximum number of seeds that a campaign runs of this scenario. Use it for scenarios that take very long.
+    /// Maximum number of seeds with which this scenario is run. Use it for scenarios that take very long.
     #[serde(rename(serialize = "most_seeds"), alias = "most_seeds", default, skip_serializing_if = "Option::is_none")]
     pub max_seeds: Option<u64>,
     /// Set by shrinking: the fraction of runs with other random choices that failed when this scenario was written.

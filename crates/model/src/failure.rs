@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 
 pub use endless_loop::{LoopSymptom, LoopingProgram, PROGRESS};
 pub use exit::{Exit, signal_number};
-pub use read::{BACKGROUND, DescribedFailure, LAST_ERROR, has_wording_of_0_3};
+pub use read::{BACKGROUND, DescribedFailure, LAST_ERROR, has_wording_of_0_3, in_current_words};
 pub use test_case::TestCase;
 pub use write::{
     BEFORE_SERVING, FAILED_TEST, FailedAssertion, FailedSuiteTest, FailedTest, INJECTED_ERROR, LAST_OUTPUT,

@@ -1,5 +1,6 @@
 //! Judges the history of a run with the models of recorded histories.
 
+use seedstorm_base::digits::{one_or_many, plural};
 use seedstorm_base::time::Time;
 use seedstorm_history::checker::{Anomaly, Operation};
 use seedstorm_history::linearizability::Limits;
@@ -26,8 +27,8 @@ pub fn unanswered_finals<O, R>(history: &History<O, R>, is_final: impl Fn(&O) ->
     let ends = history.operations.iter().filter(|it| is_final(&it.op)).filter_map(|it| it.returned);
     let answers: Vec<Answer> = ends.map(|(_, answer)| answer).collect();
     let (all, others) = (answers.len(), answers.iter().filter(|&&answer| answer != Answer::Ok).count());
-    (others > 0)
-        .then(|| format!("{others} of {all} final operations have not succeeded, so a loss may have gone unseen"))
+    let (all, have) = (plural(all as u64, "final operation"), one_or_many(others as u64, "has", "have"));
+    (others > 0).then(|| format!("{others} of {all} {have} not succeeded, so a loss may have gone unseen"))
 }
 
 /// A model, and what is asked of it.

@@ -278,7 +278,7 @@ impl fmt::Display for Gap {
                 run the application's dependencies as services of their own"
                 .to_owned(),
             Self::InProcess => "the tests send no HTTP or gRPC request to another machine, so they seem to call the \
-                application in-process or to start it themselves, and only resent Redis pushes can be judged; to \
+                application in-process or to start it themselves, and only resent Redis pushes can be checked; to \
                 break other calls, run the application as a service or with --start, and test it over the network"
                 .to_owned(),
             Self::Undecoded { caller, callee, is_tls: true } => format!(
@@ -290,7 +290,7 @@ impl fmt::Display for Gap {
                  reads them back notices their loss"
             ),
             Self::FailingTests(tests) => format!(
-                "tests that fail with pauses between their requests, even without a fault, are not judged: {}; make \
+                "tests that fail with pauses between their requests, even without a fault, are not checked: {}; make \
                  them pass, or lengthen the time limits in the services that they depend on",
                 some_of(tests)
             ),
@@ -312,7 +312,7 @@ impl fmt::Display for Gap {
                  lock or a job that is left behind, or else for data that the failed test has not removed"
             ),
             Self::Overlapping(routes) => format!(
-                "writes are not judged for requests that overlap with others: {}; send each alone in one test",
+                "writes are not checked for requests that overlap with others: {}; send each alone in one test",
                 some_of(routes)
             ),
             Self::NoSnapshot(why) => format!(
@@ -320,13 +320,13 @@ impl fmt::Display for Gap {
                  --for, or remove the cause: {why}"
             ),
             Self::LiveSession => "while a test has a WebSocket or a long poll, background work is awaited for \
-                 only 1s, and messages on a WebSocket are not judged; test the same changes over plain HTTP too"
+                 only 1s, and messages on a WebSocket are not checked; test the same changes over plain HTTP too"
                 .to_owned(),
             Self::FailureInBody(routes) => format!(
-                "routes whose bodies seem to report a failure even without a fault are not judged: {}",
+                "routes whose bodies seem to report a failure even without a fault are not checked: {}",
                 some_of(routes)
             ),
-            Self::FailedRun(why) => format!("a run could not be finished, so its calls are not judged: {why}"),
+            Self::FailedRun(why) => format!("a run could not be finished, so its calls are not checked: {why}"),
         })
     }
 }

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use seedstorm_base::digits::{one_or_many, plural};
 use seedstorm_base::time::Span;
 use seedstorm_history::operations::History;
 use seedstorm_kv::kv::{Op, Reply};
@@ -71,8 +72,8 @@ impl AllServersServe {
     fn describe(&self, how: Idle) -> Option<String> {
         let describe = |(_, Server { record, restart, logged, .. }): (NodeId, &Server)| {
             let requests = match restart.filter(|_| how == Idle::SinceRestart) {
-                Some((at, requests)) => format!("restarted at {at}, {requests} requests"),
-                None => format!("{} requests", record.requests),
+                Some((at, requests)) => format!("restarted at {at}, {}", requests_text(requests)),
+                None => requests_text(record.requests),
             };
             let error = record.error.iter().map(|error| format!(", last error: {error}"));
             let details: String = error.chain(logged.iter().map(|line| format!(", {line}"))).collect();
@@ -80,6 +81,10 @@ impl AllServersServe {
         };
         Some(self.idle(how).map(describe).collect::<Vec<_>>().join("; ")).filter(|text| !text.is_empty())
     }
+}
+
+fn requests_text(n: u64) -> String {
+    format!("{n} {}", one_or_many(n, "request", "requests"))
 }
 
 const WAYS: [(Idle, &str); 2] =
@@ -166,8 +171,8 @@ impl Property<Node> for AllServersServe {
 
     fn report(&self, report: &mut Report) {
         for (how, what) in WAYS {
-            let (idle, all) = (self.idle(how).count(), self.count);
-            report.notes.extend(self.describe(how).map(|servers| format!("{idle} of {all} servers {what}: {servers}")));
+            let (idle, all) = (self.idle(how).count(), plural(self.count as u64, "server"));
+            report.notes.extend(self.describe(how).map(|servers| format!("{idle} of {all} {what}: {servers}")));
         }
     }
 }

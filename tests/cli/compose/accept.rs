@@ -44,7 +44,10 @@ fn shards_give_the_findings_of_one_run_which_can_then_be_accepted() {
     let services = ["store", "api", "test"].map(|name| format!("  {name}: {{command: {PYTHON} -S s.py {name}}}\n"));
     let lab = project(&format!("services:\n{}", services.concat()), &[("s.py", SERVICES)]);
     let said = expect(&lab, 1, "test --recheck-every 0 --results all.json --report r.html --junit r.xml");
-    assert_has(&said.out, &["seeds 4 (0 to 3)", "VIOLATED: false_success in PUT /flag", "2 of 2 points tried"]);
+    assert_has(
+        &said.out,
+        &["seeds 4 (0 to 3)", "VIOLATED: false_success in PUT /flag", "2 of 2 injection points tried"],
+    );
     assert_has(&lab.read("r.html"), &["✗ violated", "failed cleanly", "api → store"]);
     assert_eq!(lab.read("r.xml").matches("<failure").count(), 1);
     assert_eq!(lab.files_in("failures").len(), 3, "a reproducer, a report and a shrunk scenario");
@@ -75,7 +78,7 @@ fn shards_give_the_findings_of_one_run_which_can_then_be_accepted() {
     assert_eq!(lab.read(".seedstorm-accept"), "# ours\nfalse_success PUT /flag\n");
     assert_has(&expect(&lab, 5, "merge 1.json").out, &["a shard's results are missing"]);
     let said = expect(&lab, 0, "test --faults calls --recheck-every 0 --fail-fast");
-    assert_has(&said.out, &["1 accepted finding", "2 of 2 points tried"]);
+    assert_has(&said.out, &["1 accepted finding", "2 of 2 injection points tried"]);
 }
 
 #[test]

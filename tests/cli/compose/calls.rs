@@ -173,6 +173,6 @@ assert holds[0] != 35 or holds == [35] * 8 + [2, 3, 4, 5], holds";
         lab.write("many.py", test);
         let report = expect(&lab, 0, TEST).out;
         assert_eq!(calls(&lab)["gaps"].as_array().map_or(0, Vec::len), 0, "{report}");
-        assert_has(&report, &["1 of 1 point"]);
+        assert_has(&report, &["1 of 1 injection point"]);
     }
 }

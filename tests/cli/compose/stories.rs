@@ -101,7 +101,7 @@ fn the_first_screen_of_each_command_has_the_answer() {
         assert_has(&lab.read(file), &["cause: SIGKILL to shop"]);
     }
     assert_eq!(lab.json("all.json")["scenarios"][0]["findings"][0]["kept"]["diagnosis"]["faults"][0], "cut");
-    assert_has(&expect(&lab, 1, "merge all.json --verbose").out, &["suppressed", "The whole story"]);
+    assert_has(&expect(&lab, 1, "merge all.json --verbose").out, &["suppressed", "What happened, in full"]);
     let said = expect(&lab, 1, "replay r.json --verbose").out;
     assert_has(&first_screen(&said), &answer);
     assert_has(&said, &["test -> shop: POST /71 => 201 Created", "shop: logs: storing /72", "shop: starts again"]);

@@ -54,7 +54,7 @@ fn invalid_and_contradictory_flags_are_rejected() {
         ("--seeds 0", "--seeds must be at least 1"),
         ("--fail-fast --max-failures 3", "cannot be combined"),
         ("--shard 5/4", "shards are counted from 1"),
-        ("--shard 1/9 --seeds 4", "4 seeds are too few for 9 shards"),
+        ("--shard 1/9 --seeds 4", "9 shards need at least as many seeds, not 4"),
         ("--shard 1/2 --for 1m", "cannot be used with"),
         ("--for 0s", "the time must be longer than zero"),
         ("--bug no-log-chek", "did you mean \"no-log-check\"?"),

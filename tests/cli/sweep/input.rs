@@ -74,7 +74,7 @@ fn invalid_input_is_rejected_with_a_hint() {
         ("lossy.json --vary nodes=3,5 --until availability=5ms", "availability is not a duration"),
         ("lossy.json --vary $loss=1%,2%", "neither the scenario nor an axis uses this variable"),
         ("lossy.json --vary network.loss=1% --vary network={\"loss\":\"5%\"}", "another axis already changes"),
-        ("lossy.json --vary nodes=3,5 --shard 3/3", "2 cells are too few for 3 shards"),
+        ("lossy.json --vary nodes=3,5 --shard 3/3", "3 shards need at least as many cells, not 2"),
         ("lossy.json --vary nodes=3,5 --bug no-such", "raft has no bug \"no-such\" to inject"),
         ("lossy.json --vary nodes=3,5 --baseline none/x.json", "--baseline: none/x.json"),
         ("lossy.json --vary nodes=3,5 --baseline lossy.json", "this is not a sweep results file"),

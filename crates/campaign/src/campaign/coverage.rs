@@ -219,10 +219,12 @@ impl fmt::Display for CoverageGap {
                 } else {
                     "configure fewer faults"
                 };
+                let which =
+                    if *runs == 1 { "the only run".to_owned() } else { format!("more than half of the {runs} runs") };
                 write!(
                     f,
-                    "more than half of the {runs} runs tested nothing: {empty} without progress before the faults \
-                     stopped, {excused} with too few healthy nodes left for a quorum; {advice}"
+                    "{which} tested nothing: {empty} without progress before the faults stopped, {excused} with too \
+                     few healthy nodes left for a quorum; {advice}"
                 )
             }
             Self::Unusual { what, now, usual } => write!(
@@ -241,7 +243,7 @@ impl fmt::Display for CoverageGap {
             Self::Tests { command, why } => f.write_str(&why_untested(command, why)),
             Self::AnyCheck => f.write_str(NO_CHECK),
             Self::AnyCall => f.write_str("there is no call to break; --faults timing needs none"),
-            Self::Calls { points } => write!(f, "{points} of the points were not tried: {NO_SHARD}"),
+            Self::Calls { points } => write!(f, "injection points that were not tried: {points}; {NO_SHARD}"),
         }
     }
 }

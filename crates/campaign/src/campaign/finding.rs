@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::answer::Answer;
 use super::run::{SeedResult, SeedVerdict};
 use super::suite::Disturbance;
+use seedstorm_base::digits::one_or_many;
 use seedstorm_base::rng::{Digest, Seed};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::sim::{Failure, FailureIdentity, FailureKind};
@@ -257,7 +258,8 @@ impl Finding {
 impl fmt::Display for Finding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let FailingRun { seed, at, evidence, .. } = &self.first;
-        write!(f, "{} under {} seeds; first under {seed}, at {at}: {evidence}", self.name(), self.count)
+        let seeds = one_or_many(self.count, "seed", "seeds");
+        write!(f, "{} under {} {seeds}; first under {seed}, at {at}: {evidence}", self.name(), self.count)
     }
 }
 

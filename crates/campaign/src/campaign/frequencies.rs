@@ -13,6 +13,7 @@ use super::seen;
 use super::tally::Tally;
 use crate::shipped;
 use seedstorm_base::atomic_file::{parent_directory, write_atomically};
+use seedstorm_base::digits::one_or_many;
 use seedstorm_base::json;
 use seedstorm_base::rng::content_hash;
 use seedstorm_kernel::scenario::{Document, FORMAT};
@@ -108,7 +109,7 @@ impl Share {
 
 impl std::fmt::Display for Share {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{} of {} runs", self.seen, self.runs)
+        write!(f, "{} of {} {}", self.seen, self.runs, one_or_many(self.runs, "run", "runs"))
     }
 }
 

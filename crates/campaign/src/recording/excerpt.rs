@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use serde::Serialize;
 
-use seedstorm_base::digits::count;
+use seedstorm_base::digits::{count, plural};
 use seedstorm_base::time::Time;
 use seedstorm_kernel::sim::{Record, RecordKind};
 use seedstorm_model::fault::{FaultEntry, FaultKind};
@@ -108,12 +108,13 @@ impl Excerpt {
     /// Says what the excerpt contains, and what it leaves out.
     #[must_use]
     pub fn summary(&self) -> String {
-        let [shown, all] = [self.lines.len() as u64, self.records_seen].map(count);
+        let (shown, all) = (count(self.lines.len() as u64), plural(self.records_seen, "trace record"));
         let left_out = match self.left_out {
             0 => String::new(),
+            1 => "; 1 more related record is omitted".to_owned(),
             more => format!("; {} more related records are omitted", count(more)),
         };
-        format!("{shown} of {all} trace records: related events, faults and last steps{left_out}")
+        format!("{shown} of {all}: related events, faults and last steps{left_out}")
     }
 }
 

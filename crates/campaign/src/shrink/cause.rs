@@ -14,7 +14,8 @@ pub(super) fn is_stored_failure(now: &Failure, stored: &Failure) -> bool {
     let identity = now.identity();
     // A protocol's check can fail in several ways, and only its words tell them apart.
     let is_other_check = matches!(identity.cause, FailureCause::Other { .. }) && identity != stored.identity();
-    stored.recurs_as(now) && !is_other_check && (has_same_reason(now, stored) || has_wording_of_0_3(&stored.evidence))
+    let is_same_reason = has_same_reason(&now.in_current_words(), &stored.in_current_words());
+    stored.recurs_as(now) && !is_other_check && (is_same_reason || has_wording_of_0_3(&stored.evidence))
 }
 
 /// Whether two failures with one identity say the same about what is missing, apart from nodes and numbers. Whatever

@@ -24,7 +24,7 @@ pub(super) struct CiOutput {
     /// and operations
     #[arg(long, value_name = "FILE.html")]
     report: Option<PathBuf>,
-    /// After a failure of programs or services, also print its whole story and the tables of faults and checks
+    /// After a failure of programs or services, also print all its details and the tables of faults and checks
     #[arg(long, short)]
     pub(super) verbose: bool,
     /// Overwrite existing files
@@ -67,7 +67,7 @@ impl CiOutput {
     /// Rejects these options for sweeps, which write other files.
     pub(super) fn refuse_for_sweeps(&self) -> Result<(), CliError> {
         self.files().next().map_or(Ok(()), |(option, _)| {
-            Err(CliError::input(format!("{option} is only for campaigns; the results of a sweep go to --out")))
+            Err(CliError::input(format!("{option} is not for sweeps, whose results go to --out")))
         })
     }
 

@@ -125,7 +125,9 @@ pub(super) fn check_seeds(from: u64, count: u64, shard: Option<Shard>) -> Result
     let message = match shard {
         _ if count == 0 => "--seeds must be at least 1".to_owned(),
         _ if from.checked_add(count).is_none() => format!("--from: there are not enough seeds after {from}"),
-        Some(Shard { of, .. }) if of > count => format!("--shard: {count} seeds are too few for {of} shards"),
+        Some(Shard { of, .. }) if of > count => {
+            format!("--shard: {of} shards need at least as many seeds, not {count}")
+        }
         _ => return Ok(()),
     };
     Err(CliError::input(message))

@@ -44,7 +44,7 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         return merge_sweep(args, &files, runners, console);
     }
     if args.out.is_some() {
-        return Err(CliError::input("--out is only for sweeps; the results of a campaign go to --results"));
+        return Err(CliError::input("--out is only for sweeps; the results of a gate go to --results"));
     }
     let mut all: Option<Results> = None;
     for path in &files {

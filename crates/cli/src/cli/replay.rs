@@ -130,7 +130,10 @@ fn compare(
     let mut comparison = ReplayDiff::after(changes, reproducer, &run_result.outcome);
     let is_lost = reproducer.verdict.is_some() && !has_same_verdict(reproducer, &run_result.outcome);
     if is_lost && !comparison.changes.is_empty() && args.until.is_none() && !args.output.bisect {
-        console.print_note(&format!("the violation is gone, and {}; trying nearby runs", comparison.changes[0]));
+        console.print_note(&format!(
+            "the violation is gone, and {}; trying nearby runs: the same faults, other timing",
+            comparison.changes[0]
+        ));
         let (runs, found) = args.nearby.search(request, reproducer)?;
         comparison.nearby_runs = Some(runs).filter(|&runs| runs > 0);
         if let Some((plan, found)) = found {

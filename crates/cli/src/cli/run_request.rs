@@ -9,7 +9,7 @@ use super::exit::Exit;
 use super::interrupt;
 use super::recording::Recording;
 use super::spinner::Spinner;
-use crate::report::terminal::count;
+use crate::report::terminal::{count, plural};
 use seedstorm_base::ids::{NodeId, NodeNames};
 use seedstorm_base::suggest::unknown_name;
 use seedstorm_base::time::Time;
@@ -65,8 +65,11 @@ impl RunRequest<'_> {
         let result = self.runner.run(self.scenario, self.plan.clone(), RunOptions { stop: Some(stop), ..options })?;
         if result.interrupted {
             let outcome = &result.outcome;
-            let message =
-                format!("interrupted at {} of virtual time, after {} events", outcome.ended_at, outcome.events);
+            let message = format!(
+                "interrupted at {} of virtual time, after {}",
+                outcome.ended_at,
+                plural(outcome.events, "event")
+            );
             return Err(CliError::new(Exit::Interrupted, message));
         }
         Ok(result)
@@ -123,6 +126,6 @@ impl RunRequest<'_> {
 fn note_speed(console: &Console, outcome: &Outcome, took: Duration) {
     let seconds = took.as_secs_f64();
     let rate = if seconds > 0.0 { outcome.events as f64 / seconds } else { 0.0 };
-    let [events, rate] = [outcome.events, rate as u64].map(count);
-    console.print_note(&format!("{events} events in {seconds:.3} s, {rate} a second"));
+    let (events, rate) = (plural(outcome.events, "event"), count(rate as u64));
+    console.print_note(&format!("{events} in {seconds:.3} s, {rate} a second"));
 }

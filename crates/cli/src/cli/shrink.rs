@@ -65,7 +65,7 @@ pub(super) struct Args {
     /// Do not write an HTML report next to the shrunk scenario
     #[arg(long, conflicts_with = "chances")]
     no_report: bool,
-    /// For programs and services, also print the whole story and each part that is required
+    /// For programs and services, also print all details of the failure and each part that is required
     #[arg(long, short)]
     verbose: bool,
     /// Overwrite an existing file

@@ -302,7 +302,8 @@ impl Args {
         design.check(runners).or_else(|error| if self.is_finished(header) { Ok(()) } else { Err(error) })?;
         let cells = design.cells().ok_or_else(|| CliError::input("--vary: the grid has too many cells"))?;
         if let Some(shard) = self.shard.filter(|shard| shard.of > cells as u64) {
-            return Err(CliError::input(format!("--shard: {cells} cells are too few for {} shards", shard.of)));
+            let message = format!("--shard: {} shards need at least as many cells, not {cells}", shard.of);
+            return Err(CliError::input(message));
         }
         if cells > CELLS_MAX && !self.yes {
             let would_take = estimate_duration(design, runners, cells, self.jobs)?;

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use anstyle::{AnsiColor, Style};
 
 #[doc(inline)]
-pub use seedstorm_base::digits::count;
+pub use seedstorm_base::digits::{count, plural};
 use seedstorm_base::time::Span;
 
 /// Separator between two columns of a table.
@@ -422,7 +422,7 @@ pub(crate) fn without_middle(text: &str, most: usize) -> String {
     let Some(omitted @ 1..) = text.chars().count().checked_sub(most) else { return text.to_owned() };
     let (start, end): (String, String) =
         (text.chars().take(most / 4).collect(), text.chars().skip(most / 4 + omitted).collect());
-    format!("{start} [{} more characters] {end}", count(omitted as u64))
+    format!("{start} [{}] {end}", plural(omitted as u64, "more character"))
 }
 
 /// Removes the escape sequences with which a program has coloured its output.
@@ -435,12 +435,6 @@ pub(crate) fn without_colours(text: &str) -> String {
     }
     // `tput sgr0` also selects the character set.
     plain.replace("\x1b(B", "")
-}
-
-/// Formats a number and its noun, which gets an `s` unless the number is one.
-#[must_use]
-pub fn plural(n: u64, thing: &str) -> String {
-    format!("{} {thing}{}", count(n), if n == 1 { "" } else { "s" })
 }
 
 /// Says how often a property had no verdict; empty if never.

@@ -9,6 +9,7 @@ use super::{Level, Operation};
 use crate::Value;
 use crate::linearizability::Limits;
 use crate::serial_order::{self, Conflict, Footprint, Found};
+use seedstorm_base::digits::plural;
 
 /// Maximum number of steps for an order of a stricter kind than was asked for, plus a number for each transaction.
 const MAX_STRICTER_STEPS: [u64; 2] = [50_000_000, 1_000];
@@ -85,8 +86,8 @@ fn no_order(conflict: &Conflict, keys: &[&Value], level: Level) -> Anomaly {
     };
     let mut sentences: Vec<String> = conflict.choices.iter().take(MAX_SHOWN[0]).map(sentence).collect();
     if conflict.choices.len() > MAX_SHOWN[0] || conflict.who.len() > MAX_SHOWN[1] {
-        let [choices, all] = [conflict.choices.len(), conflict.who.len()];
-        sentences.push(format!("{choices} such pairs and {all} transactions take part, of which the first are shown"));
+        let [choices, all] = [plural(conflict.choices.len() as u64, "such pair"), conflict.who.len().to_string()];
+        sentences.push(format!("{choices} and {all} transactions take part, of which the first are shown"));
     }
     let name = match level {
         Level::StrictSerializable => "no-serial-order-realtime",

@@ -8,6 +8,7 @@ use super::types::plain;
 use super::{Concerns, Notes, Question};
 use crate::checker::{FailMeaning, HistoryModel, Initial, Level, Operation, Workload, failed_source};
 use crate::{Format, ReadError, Value};
+use seedstorm_base::digits::one_or_many;
 
 /// Maximum number of keys whose first values are named one by one.
 const MAX_NAMED: usize = 4;
@@ -159,7 +160,8 @@ fn described(initial: &Initial) -> String {
         _ => own.iter().take(MAX_NAMED).map(|(key, value)| format!("{} held {}", short(key), short(value))).collect(),
     };
     if parts.len() == MAX_NAMED && own.len() > MAX_NAMED {
-        parts.push(format!("{} more keys had values", own.len() - MAX_NAMED));
+        let more = (own.len() - MAX_NAMED) as u64;
+        parts.push(format!("{more} more {}", one_or_many(more, "key had a value", "keys had values")));
     }
     match initial.of(None) {
         all if parts.is_empty() => parts.push(format!("the value was {}", short(all))),

@@ -76,13 +76,14 @@ pub(super) fn refuse_request_faults(scenario: &Scenario, protocol: &str) -> Resu
 
 fn check_without_supervisor(Scenario { faults, .. }: &Scenario) -> Result<(), ScenarioError> {
     if let Some((path, _)) = faults.anchors().first() {
-        let message = "only unmodified binaries and tokio services have anchors; wait for a fact instead";
+        let message = "a fault can wait for a system call or a log line only in unmodified binaries and tokio \
+                       services; wait for an event that the protocol reports instead";
         return Err(ScenarioError::new(format!("faults.{path}.after.fact"), message));
     }
     if faults.anchored.is_some() {
         return Err(ScenarioError::new(
             "faults.anchored",
-            "only unmodified binaries and tokio services have anchors; remove this",
+            "faults begin at system calls and log lines only in unmodified binaries and tokio services; remove this",
         ));
     }
     match FaultKind::ALL.iter().find(|&&kind| kind.needs_supervisor() && faults.includes(kind)) {

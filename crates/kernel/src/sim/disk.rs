@@ -291,7 +291,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         self.trace(RecordKind::Crash, Endpoint::Node(node), None, || match kept {
             _ if P::Disk::HAS_PAGE_CACHE => summary_of(changes.as_deref().unwrap_or_default()),
             (_, 0) => String::new(),
-            (kept, total) => format!("{kept} of {total} unsynced records survive"),
+            (kept, total) => format!("unsynced records that survive: {kept} of {total}"),
         });
         if let Some(changes) = changes.filter(|_| P::Disk::HAS_PAGE_CACHE && !crash.wiped) {
             capture::report_at(self.now, node, NodeEvent::PowerFailure(changes));

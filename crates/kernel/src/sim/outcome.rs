@@ -18,7 +18,7 @@ use seedstorm_base::ids::{NodeSet, OpId};
 use seedstorm_base::rng::Digest;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_history::operations::Answer;
-use seedstorm_model::failure::FailureCause;
+use seedstorm_model::failure::{FailureCause, in_current_words};
 use seedstorm_model::fault::coverage::FaultCoverage;
 use seedstorm_model::fault::{DrawOverride, FaultPlan, MessageOverride};
 use seedstorm_model::orchestrator::{Assertions, ReportedTest};
@@ -187,6 +187,12 @@ impl Failure {
     #[must_use]
     pub fn is_same(&self, other: &Self) -> bool {
         (&self.property, self.kind, self.at) == (&other.property, other.kind, other.at)
+    }
+
+    /// This failure with its evidence [in current words](in_current_words), to compare it with a stored one.
+    #[must_use]
+    pub fn in_current_words(&self) -> Self {
+        Self { property: self.property.clone(), evidence: in_current_words(&self.evidence), ..*self }
     }
 
     /// What this failure has in common with the other failures of the same bug in the same code.

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use seedstorm_base::digits::count;
+use seedstorm_base::digits::{count, plural};
 use seedstorm_model::process::Durable;
 use seedstorm_model::process::capture::{Survival, UnsyncedChange};
 
@@ -117,7 +117,7 @@ impl Comparison<'_> {
         let Some(path) = self.path_of(file) else { return Vec::new() };
         let describe = |Writes { first, survival, calls, bytes, offset }| {
             let calls = if calls == 1 { "write".to_owned() } else { format!("{} writes", count(calls)) };
-            let change = format!("{calls} of {} bytes to {path} at offset {}", count(bytes), count(offset));
+            let change = format!("{calls} of {} to {path} at offset {}", plural(bytes, "byte"), count(offset));
             let (sync, was_syncing) = self.sync_of(path, false);
             (first, UnsyncedChange { survival, change, sync, was_syncing })
         };

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use seedstorm_base::digits::one_or_many;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_history::operations::{Answer, History, Operation};
@@ -87,7 +88,7 @@ impl Stats {
 
     fn unanswered(&self, f: &str, all: &[&Operation<Op, Reply>]) -> Evidence {
         let evidence = Evidence::new("no operation of one kind has succeeded")
-            .text("kind", format!("{f}, asked {} times", all.len()));
+            .text("kind", format!("{f}, asked {} {}", all.len(), one_or_many(all.len() as u64, "time", "times")));
         match (all.iter().find_map(|operation| operation.reply.as_ref()), &self.stray) {
             (Some(Reply { from, ending: Ending::Malformed(complaint), .. }), _) => {
                 with_complaint(evidence, *from, complaint)

@@ -33,6 +33,34 @@ pub fn has_wording_of_0_3(evidence: &Evidence) -> bool {
     REWORDED.iter().any(|[old, _]| text.contains(old))
 }
 
+/// Parts of the values of evidence in the words of version 0.4, and in those of later versions.
+const REWORDED_VALUES: [[&str; 2]; 10] = [
+    ["every node in the core is suspected by another one there", "every connected node is suspected by another one"],
+    [" has told ", " has reported "],
+    [" does not go on", " makes no progress"],
+    ["a member is to leave", "a member has yet to leave"],
+    ["members change", "the membership is still changing"],
+    ["the 1 copies ", "the copies "],
+    [" 1 steps", " 1 step"],
+    [" 1 times", " 1 time"],
+    [" 1 more times", " 1 more time"],
+    ["1 requests", "1 request"],
+];
+
+/// Replaces the words of version 0.4 in the values of evidence. Apply it to both sides of a comparison, because a
+/// user's protocol may still write these words.
+#[must_use]
+#[cold]
+pub fn in_current_words(evidence: &Evidence) -> Evidence {
+    let mut evidence = evidence.clone();
+    for (_, text) in &mut evidence.values {
+        for [old, new] in &REWORDED_VALUES {
+            *text = text.replace(*old, new);
+        }
+    }
+    evidence
+}
+
 /// What the field `about` says in a shrunk scenario of version 0.3 or 0.4, which has no other record of its failure.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DescribedFailure {
@@ -280,6 +308,22 @@ mod tests {
         assert!(!stored.recurs_as(&exit("db", Exit::Code(1), "")));
         assert!(!stored.recurs_as(&exit("cache", Exit::Code(3), "")));
         assert_eq!(DescribedFailure::in_about("The leader crashes twice"), None);
+    }
+
+    #[test]
+    fn reworded_values_of_0_4_equal_the_current_ones() {
+        let missing = |text: &str| Evidence::new("the system did not recover").text("missing", text.to_owned());
+        for (old, new) in [
+            ("n2 has told 0 of 1 steps", "n2 has reported 0 of 1 step"),
+            ("n3 does not go on", "n3 makes no progress"),
+            ("c0#1 Get(k0) was sent 1 times, last to n0", "c0#1 Get(k0) was sent 1 time, last to n0"),
+            ("c0#1 Get(k0) was sent 11 times, last to n0", "c0#1 Get(k0) was sent 11 times, last to n0"),
+        ] {
+            assert_eq!(in_current_words(&missing(old)), missing(new));
+        }
+        for [_, new] in REWORDED_VALUES {
+            assert_eq!(in_current_words(&missing(new)), missing(new));
+        }
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! `no_recovery`: a repeatable test keeps failing after the fault, and passes once the calling services are restarted.
 
+use seedstorm_base::digits::plural;
 use seedstorm_wire::Answer;
 
 use super::Objection;
@@ -17,12 +18,12 @@ pub(super) fn check(run: Comparison<'_>) -> Option<Objection> {
     let failure = record.tests.iter().rev().filter(|it| it.name == *test).find_map(|it| it.failure.as_ref())?;
     let mut restarted: Vec<&str> = record.restarted.iter().map(|&node| &**record.names.of(node)).collect();
     restarted.dedup();
-    let (times, restarted) = (record.course.repetitions, restarted.join(", "));
+    let (times, restarted) = (plural(record.course.repetitions.into(), "more time"), restarted.join(", "));
     let mut objection = Objection::new(Rule::NoRecovery, run, "a failed call breaks a service until it is restarted")
         .waited(run)
         .line("test", test.to_string())
         .line("fails with", failure.message.clone())
-        .line("repeated", format!("it fails {times} more times, and passes after a restart of {restarted}"));
+        .line("repeated", format!("it fails {times}, and passes after a restart of {restarted}"));
     if let Some(step) = record.steps.iter().rfind(|step| step.round > 0 && step.answer == Some(Answer::Missing)) {
         objection = objection.line("no answer", format!("to {}; seedstorm resets a request that hangs", step.route()));
     }

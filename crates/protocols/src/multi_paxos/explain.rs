@@ -5,6 +5,7 @@ use crate::narration::{EMPTY, add_crash, cluster_rows, conclude, list, number, r
 use crate::paxos::Ballot;
 use crate::replicated::StateMachine;
 use crate::replicated::explain::{self as machine, Export};
+use seedstorm_base::digits::plural;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Time;
 use seedstorm_model::explain::{Explanation, RunRecord, StateTable};
@@ -207,10 +208,10 @@ fn wrong_decision<M: StateMachine>(run: &Run<'_, M>, out: &mut Explanation) -> O
         let (applied, on_disk) = (number(run, "applied")?, number(run, "on_disk")?);
         out.event(
             run.violation.at,
-            &format!("{node} had applied {applied} slots, and its disk had {on_disk} as decided"),
+            &format!("{node} had applied {}, and its disk had {on_disk} as decided", plural(applied, "slot")),
         );
         return Some(match (number(run, "before")?, number(run, "then")?) {
-            (before, _) if applied < before => format!("But it had applied {before} slots before."),
+            (before, _) if applied < before => format!("But it had applied {} before.", plural(before, "slot")),
             (_, before) if on_disk < before => format!("But its disk had {before} as decided before."),
             _ => "It has applied fewer slots than its own disk has as decided.".to_owned(),
         });

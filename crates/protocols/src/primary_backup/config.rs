@@ -202,7 +202,7 @@ impl PrimaryBackupConfig {
         if let Replication::SemiSynchronous(backups) = params.replication
             && (backups == 0 || backups as usize >= copies)
         {
-            let message = format!("{copies} copies have {} backups, so 1 to {0} can acknowledge a write", copies - 1);
+            let message = format!("must be from 1 to the number of backups, which is {}", copies - 1);
             return Err(ParamError::new("replication.semi_synchronous", message));
         }
         if params.heartbeat == Span::ZERO || params.heartbeat >= params.timeout {
@@ -241,7 +241,7 @@ mod tests {
         );
         assert!(
             refused(|params| params.replication = Replication::SemiSynchronous(3))
-                .starts_with("replication.semi_synchronous: 3 copies have 2 backups")
+                .starts_with("replication.semi_synchronous: must be from 1 to the number of backups, which is 2")
         );
         assert!(refused(|params| params.keep_alive = Span::secs(1)).starts_with("keep_alive: must be more than 0"));
         assert!(refused(|params| params.heartbeat = Span::ZERO).starts_with("heartbeat: must be more than 0"));

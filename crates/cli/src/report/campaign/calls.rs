@@ -172,18 +172,20 @@ pub(super) fn coverage(scenario: &ScenarioResults) -> Option<String> {
         return Some(format!("no call to break{rest}: {}", why_no_point(calls)));
     }
     if points == 0 {
-        return Some(format!("0 points tried; all remain, because the calls were still being recorded: {MORE_TIME}"));
+        return Some(format!(
+            "0 injection points tried; all remain, because the calls were still being recorded: {MORE_TIME}"
+        ));
     }
     let tried = calls.points.iter().filter(|point| point.attempts.iter().any(|it| it.end != AttemptEnd::NotTried));
     let mut line = format!(
         "{} of {} tried; ",
         count(if remaining == 0 { points } else { tried.count() as u64 }),
-        plural(points, "point")
+        plural(points, "injection point")
     );
     line += &plural(excused, "test failure");
     line += if excused == 1 { " was an expected error" } else { " were expected errors" };
     if inconclusive > 0 {
-        line += &format!("; {} of {} could not be judged", count(inconclusive), plural(attempts, "run"));
+        line += &format!("; {} of {} gave no verdict", count(inconclusive), plural(attempts, "run"));
     }
     if remaining > 0 {
         let remedy = match scenario.call_shards {

@@ -29,7 +29,7 @@ const UNREAD: &str = "<h3>Routes whose effect no test reads back</h3>\n<p class=
 fn badge(end: AttemptEnd) -> &'static str {
     match end {
         AttemptEnd::NotTried => "<span class=\"dim\">○ not tried</span>",
-        AttemptEnd::Inconclusive => "<span class=\"dim\">? not judged</span>",
+        AttemptEnd::Inconclusive => "<span class=\"dim\">? no verdict</span>",
         AttemptEnd::Recovered => "<span class=\"good\">✓ recovered</span>",
         AttemptEnd::FailedCleanly => "<span>● failed cleanly</span>",
         AttemptEnd::Warned => "<b class=\"warning\">▲ warned</b>",

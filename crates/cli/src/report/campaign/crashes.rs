@@ -9,6 +9,7 @@ use crate::report::TextFormat;
 use crate::report::run::message;
 use crate::report::run::verdict::subtitle;
 use crate::report::terminal::{Table, TextReport, TextStyle, count, plural};
+use seedstorm_base::digits::one_or_many;
 use seedstorm_base::ids::NodeNames;
 use seedstorm_campaign::campaign::Artifacts;
 use seedstorm_campaign::crash_points::CrashPoint;
@@ -67,9 +68,12 @@ fn table(points: &[TriedPoint]) -> (Table, usize) {
 pub(crate) fn text(results: &CrashResults, names: &NodeNames, format: TextFormat) -> String {
     let (CrashResults { points, findings, is_complete, has_checked }, mut out) = (results, TextReport::new(format));
     let sum = |number: fn(&TriedPoint) -> usize| points.iter().map(number).sum::<usize>() as u64;
-    let (crashes, all) = (count(sum(|tried| tried.crashes)), plural(points.len() as u64, "distinct point"));
+    let (crashes, calls) = (sum(|tried| tried.crashes), sum(|tried| tried.point.count));
+    let crashes = format!("{} {}", count(crashes), one_or_many(crashes, "crash", "crashes"));
+    let all = plural(points.len() as u64, "distinct point");
     out.heading("Crash points");
-    out.row("points", &format!("{all}, among {} that change files", plural(sum(|tried| tried.point.count), "call")));
+    let change = one_or_many(calls, "changes a file", "change files");
+    out.row("points", &format!("{all}, among {} that {change}", plural(calls, "call")));
     let (table, more) = table(points);
     if !table.is_empty() {
         out.indented(&table);
@@ -81,7 +85,7 @@ pub(crate) fn text(results: &CrashResults, names: &NodeNames, format: TextFormat
         let bare = || message::of_evidence(&failure.property, &failure.evidence, names);
         let answer = kept.diagnosis.clone().unwrap_or_else(bare);
         out.raw("");
-        out.row_in(TextStyle::Bad, "found", &format!("VIOLATED: {}, after {count} of {crashes} crashes", answer.title));
+        out.row_in(TextStyle::Bad, "found", &format!("VIOLATED: {}, after {count} of {crashes}", answer.title));
         out.row("", subtitle(&failure.evidence));
         add_answer(&mut out, &answer, Some(kept));
     }
@@ -89,15 +93,13 @@ pub(crate) fn text(results: &CrashResults, names: &NodeNames, format: TextFormat
         (sum(|tried| usize::from(tried.failures > 0)), sum(|tried| usize::from(tried.crashes == 0)));
     let (style, verdict) = match () {
         () if !findings.is_empty() => (TextStyle::Bad, format!("FAILS: after a crash at {failing} of {all}")),
-        () if !is_complete => {
-            (TextStyle::Warning, format!("UNKNOWN: no failure in {crashes} crashes, but not all were tried"))
-        }
+        () if !is_complete => (TextStyle::Warning, format!("UNKNOWN: no failure in {crashes}, but not all were tried")),
         () if points.is_empty() => (TextStyle::Warning, "VACUOUS: no program changes a file after its boot".to_owned()),
         () if !has_checked => {
             (TextStyle::Warning, "VACUOUS: no invariant was evaluated; add clients, a test or an assertion".to_owned())
         }
         () if untried > 0 => (TextStyle::Warning, format!("VACUOUS: no crash took place at {untried} of {all}")),
-        () => (TextStyle::Good, format!("HOLDS: no failure in {crashes} crashes at {all}")),
+        () => (TextStyle::Good, format!("HOLDS: no failure in {crashes} at {all}")),
     };
     out.raw("");
     out.line(style, &verdict);

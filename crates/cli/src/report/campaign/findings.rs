@@ -54,7 +54,7 @@ fn add_headline(out: &mut TextReport, finding: &Finding, scenario: &ScenarioResu
         FailureKind::Safety | FailureKind::Liveness => format!("VIOLATED: {}", finding.title()),
     };
     let often =
-        format!("{} of {} seeds{}", count(finding.count), count(runs), and_branches(finding.branches, scenario));
+        format!("{} of {}{}", count(finding.count), plural(runs, "seed"), and_branches(finding.branches, scenario));
     out.raw("");
     out.row_in(TextStyle::Bad, "found", &format!("{what}, in {often}"));
 }

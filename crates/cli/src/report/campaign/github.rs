@@ -4,7 +4,7 @@ use super::caveats::warning_text;
 use super::text::{how_often, proven};
 use super::{calls, suite};
 use crate::report::run::first_screen;
-use crate::report::terminal::without_colours;
+use crate::report::terminal::{plural, without_colours};
 use seedstorm_campaign::campaign::CorpusCase;
 use seedstorm_campaign::campaign::Finding;
 use seedstorm_campaign::campaign::{CampaignVerdict, Results, ScenarioResults};
@@ -129,10 +129,7 @@ pub fn summary(results: &Results) -> String {
         text += &format!(
             "| {} | {} | {} | {verdict}{caveat} |\n",
             escape(&scenario_name(scenario)),
-            scenario
-                .explored
-                .as_ref()
-                .map_or(scenario.tally.runs.to_string(), |model| format!("{} states", model.states)),
+            scenario.explored.as_ref().map_or(scenario.tally.runs.to_string(), |model| plural(model.states, "state")),
             super::text::failed_runs(scenario)
         );
     }
@@ -145,7 +142,7 @@ pub fn summary(results: &Results) -> String {
     text += &warnings(results);
     let failing: Vec<&CorpusCase> = results.corpus.iter().filter(|case| case.is_bad()).collect();
     if !results.corpus.is_empty() {
-        text += &format!("\n{} of {} corpus cases failed\n", failing.len(), results.corpus.len());
+        text += &format!("\n{} of {} failed\n", failing.len(), plural(results.corpus.len() as u64, "corpus case"));
     }
     for case in failing {
         text += &format!("\n- {}: {}\n", escape(&case.file), escape(&case.to_string()));

@@ -9,6 +9,7 @@ use super::caveats::warning_text;
 use super::text::{how_often, proven};
 use super::{calls, suite};
 use crate::report::run::first_screen;
+use seedstorm_base::digits::plural;
 use seedstorm_campaign::campaign::call_summary::{routes, worst_end};
 use seedstorm_campaign::campaign::{CampaignVerdict, Results, ScenarioResults};
 use seedstorm_campaign::campaign::{CorpusCase, CorpusStatus};
@@ -131,7 +132,7 @@ fn route_cases(scenario: &ScenarioResults) -> Vec<TestCase> {
             }
             None => {
                 let mut status = TestCaseStatus::skipped();
-                status.set_message("some of its calls were not tried, or could not be judged");
+                status.set_message("some of its calls were not tried, or gave no verdict");
                 status
             }
         };
@@ -205,7 +206,7 @@ fn finding_text(scenario: &ScenarioResults, finding: &Finding) -> String {
         }
         None => lines.extend([
             format!("first: {}, at {}: {}", first.name(), first.at, first.evidence),
-            format!("shortest: {}, {} events", finding.cheapest.name(), finding.cheapest.events),
+            format!("shortest: {}, {}", finding.cheapest.name(), plural(finding.cheapest.events, "event")),
         ]),
     }
     let others = finding.failing_seeds.iter().filter(|failing| failing.seed != first.seed);

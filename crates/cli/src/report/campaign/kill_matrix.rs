@@ -2,7 +2,7 @@
 
 use crate::kill::{Cell, Matrix, Profile, SeedsToDetect};
 use crate::report::TextFormat;
-use crate::report::terminal::{Table, TextReport, TextStyle, count, short_duration};
+use crate::report::terminal::{Table, TextReport, TextStyle, count, plural, short_duration};
 
 /// Formats the matrix as text.
 #[must_use]
@@ -65,7 +65,7 @@ fn profile_table(out: &mut TextReport, profile: &Profile) {
         out.row_in(TextStyle::Warning, "not detected", &format!("{}: needs {least} seeds", names.join(", ")));
     }
     let style = if profile.correct == 0 { TextStyle::Good } else { TextStyle::Bad };
-    let failed = format!("{} of {} seeds fail", count(profile.correct), count(profile.runs));
+    let failed = format!("{} of {} failed", count(profile.correct), plural(profile.runs, "seed"));
     out.row_in(style, "correct code", &failed);
 }
 

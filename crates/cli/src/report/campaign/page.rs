@@ -114,7 +114,7 @@ fn finding(finding: &Finding, scenario: &ScenarioResults, locate: Locate<'_>) ->
     if let Some(answer) = finding.answer() {
         html += &answer_page::differences(answer, "h4", &[]);
     } else if !story.is_empty() {
-        html += &format!("<details open><summary>Story</summary><pre>{}</pre></details>\n", Escaped(story));
+        html += &format!("<details open><summary>What happened</summary><pre>{}</pre></details>\n", Escaped(story));
     }
     let seeds: Vec<String> = finding
         .failing_seeds

@@ -80,10 +80,10 @@ fn size_table(before: &Size, after: &Size) -> Table {
     let numbers = |size: &Size| {
         [size.faults as u64, size.messages as u64, size.operations, size.clients.into(), size.nodes.into()]
     };
-    let names = ["faults", "fixed messages", "operations", "clients", "nodes"];
+    let names = ["faults", "message faults", "operations", "clients", "nodes"];
     for ((name, before), after) in names.into_iter().zip(numbers(before)).zip(numbers(after)) {
         // Most scenarios fix the fate of no message.
-        if name != "fixed messages" || before + after > 0 {
+        if name != "message faults" || before + after > 0 {
             row(name, count(before), count(after));
         }
     }

@@ -6,6 +6,7 @@ use super::findings::{add_findings, has_answers};
 use super::{calls, caveats, explored, suite};
 use crate::report::terminal::{Table, TextReport, TextStyle, clipped, count, plural, short_duration, unknown_note};
 use crate::report::{TextFormat, assertions, ledger};
+use seedstorm_base::digits::one_or_many;
 use seedstorm_campaign::campaign::CoverageGap;
 use seedstorm_campaign::campaign::stats::interval;
 use seedstorm_campaign::campaign::{CampaignVerdict, Results, ScenarioResults};
@@ -19,7 +20,7 @@ pub fn scenario_details(scenario: &ScenarioResults, format: TextFormat) -> Strin
 }
 
 /// What is said in place of the tables that follow a failure of programs or services.
-pub(super) const MORE: &str = "--verbose shows whole stories, and tables of faults and checks";
+pub(super) const MORE: &str = "--verbose shows all details, and tables of faults and checks";
 
 /// As [`scenario_details`]. After a failure of programs or services, the tables need `is_verbose`.
 pub(crate) fn details(scenario: &ScenarioResults, is_verbose: bool, format: TextFormat) -> String {
@@ -229,7 +230,7 @@ pub(super) fn failed_runs(ScenarioResults { tally, .. }: &ScenarioResults) -> St
 }
 
 pub(super) fn branch_count(branches: u64) -> String {
-    format!("{} {}", count(branches), if branches == 1 { "branch" } else { "branches" })
+    format!("{} {}", count(branches), one_or_many(branches, "branch", "branches"))
 }
 
 /// In how many branches of the guided search something was found, as an addition to the number of seeds.
@@ -330,7 +331,7 @@ pub(super) fn scenario_verdict(scenario: &ScenarioResults) -> (TextStyle, String
             format!("HOLDS: no wrong result in {seeds}, but injected errors have reached the tests")
         }
         (CampaignVerdict::Holds, Some(expected)) => {
-            let often = format!("{} of {} seeds", count(expected.count), count(tally.runs));
+            let often = format!("{} of {}", count(expected.count), plural(tally.runs, "seed"));
             return (
                 TextStyle::Good,
                 format!("VIOLATED AS EXPECTED: {} in {often}, and no other failure", expected.shape.property),
@@ -373,7 +374,10 @@ pub(super) fn proven(scenario: &ScenarioResults) -> String {
 pub(super) fn how_often([found, branches]: [u64; 2], scenario: &ScenarioResults) -> String {
     match &scenario.explored {
         Some(model) => format!("a run of {}", plural(model.story.len() as u64, "step")),
-        None => format!("{found} of {} seeds{}", scenario.tally.runs, and_branches(branches, scenario)),
+        None => {
+            let runs = scenario.tally.runs;
+            format!("{found} of {runs} {}{}", one_or_many(runs, "seed", "seeds"), and_branches(branches, scenario))
+        }
     }
 }
 

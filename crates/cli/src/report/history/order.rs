@@ -120,7 +120,7 @@ impl<'a> OrderReport<'a> {
             }
         }
         if others > 0 {
-            writeln!(page, "<p class=\"dim\">{} are left out; --json has all.</p>", plural(others, "more step"))?;
+            writeln!(page, "<p class=\"dim\">{} not shown; --json has all.</p>", plural(others, "more step"))?;
         }
         page.write_str("</html>\n")
     }

@@ -41,7 +41,7 @@ pub(crate) fn add_after_answer(out: &mut TextReport, run: &RunSetup<'_>, outcome
     out.row("digest", &outcome.digest.to_string());
     summary::add_notes(out, runner, scenario, outcome);
     runner.given_up(scenario).iter().for_each(|it| out.row_in(TextStyle::Warning, "note", &it.to_string()));
-    out.row_in(TextStyle::Aside, "more", "--verbose shows the whole story and all metrics, --open a report");
+    out.row_in(TextStyle::Aside, "more", "--verbose shows all details and metrics, --open a report");
 }
 
 fn add_faults(out: &mut TextReport, scenario: &Scenario, outcome: &Outcome) {

@@ -203,7 +203,7 @@ pub(crate) fn add_labelled(out: &mut TextReport, (answer, label): (&Answer, &str
 /// Adds all differences with their context, which `--verbose` shows after the first screen.
 pub(crate) fn add_story(out: &mut TextReport, answer: &Answer) {
     if !answer.differences.is_empty() {
-        out.heading("The whole story");
+        out.heading("What happened, in full");
     }
     for line in &answer.differences {
         out.append(&difference(line, usize::MAX, out.format()));

@@ -54,6 +54,7 @@ impl ReplayDiff {
             (Some(was), Some(is)) if !matches!(is.identity().cause, FailureCause::Other { .. }) => {
                 was.is_same(is) && was.recurs_as(is)
             }
+            (Some(was), Some(is)) => was.in_current_words() == is.in_current_words(),
             _ => was == is,
         };
         if has_verdict && !is_same {
@@ -70,8 +71,8 @@ impl ReplayDiff {
         let loops = is.as_ref().is_some_and(|is| matches!(is.identity().cause, FailureCause::EndlessLoop { .. }));
         if let Some(events) = reproducer.events.filter(|&events| events != outcome.events && !loops) {
             differences.push(format!(
-                "the file counts {} events; now there are {}",
-                count(events),
+                "the file counts {}; the replay has {}",
+                plural(events, "event"),
                 count(outcome.events)
             ));
         }
@@ -119,8 +120,8 @@ pub fn text(comparison: &ReplayDiff, reproducer: &Reproducer, outcome: &Outcome,
     let mut out = TextReport::new(format);
     out.raw("");
     if comparison.exact {
-        let events = count(outcome.events);
-        out.line(TextStyle::Good, &format!("Replayed exactly: digest {}, {events} events.", outcome.digest));
+        let events = plural(outcome.events, "event");
+        out.line(TextStyle::Good, &format!("Replayed exactly: digest {}, {events}.", outcome.digest));
     } else if comparison.differences.is_empty() {
         out.line(TextStyle::Warning, "The file has no digest, so the replay cannot be verified.");
     } else if let Some(first) = comparison.changes.first().filter(|_| comparison.same_verdict) {

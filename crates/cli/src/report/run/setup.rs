@@ -187,7 +187,7 @@ impl RunSetup<'_> {
                 star("ops")
             ),
             format!("timeout{} {}", star("timeout"), policy.timeout),
-            format!("up to {} attempts{}", policy.attempts, star("attempts")),
+            format!("up to {}{}", plural(policy.attempts.into(), "attempt"), star("attempts")),
         ];
         if !policy.script.is_empty() {
             parts.push(format!("{} scheduled by script", plural(policy.script.len() as u64, "operation")));

@@ -4,6 +4,7 @@ use crate::report::terminal::{
     Table, TextFormat, TextReport, TextStyle, count, plural, share, short_duration, unknown_note,
 };
 use crate::report::{assertions, ledger, phrases};
+use seedstorm_base::digits::one_or_many;
 use seedstorm_campaign::runner::Runner;
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_kernel::sim::{
@@ -110,8 +111,8 @@ fn add_clients(out: &mut TextReport, outcome: &Outcome) {
     let deadline = short_duration(seen.deadline);
     let closed =
         if seen.load == Load::Closed { "; closed loop: clients send few requests during an outage" } else { "" };
-    let late =
-        format!("{} of {} due were answered within {deadline}{closed}", share(seen.in_time, seen.due), count(seen.due));
+    let due = plural(seen.due, "scheduled operation");
+    let late = format!("{} of {due} answered within {deadline}{closed}", share(seen.in_time, seen.due));
     out.row("availability", &late);
     let of = match seen.load {
         Load::Open => "since they were due",
@@ -185,17 +186,18 @@ fn format_hundredths(hundredths: Option<u64>) -> String {
 
 fn add_nodes(out: &mut TextReport, counters: &Counters, traffic: Option<&MessageStats>) {
     let each = traffic.and_then(|traffic| traffic.forced_per_hundred_operations);
+    let writes = one_or_many(counters.forced, "synchronous write", "synchronous writes");
     let forced = match each {
-        Some(_) => format!("synchronous writes ({} per operation)", format_hundredths(each)),
-        None => "synchronous writes".to_owned(),
+        Some(_) => format!("{writes} ({} per operation)", format_hundredths(each)),
+        None => writes.to_owned(),
     };
     let parts = [
-        (counters.boots, "boots"),
-        (counters.crashes, "crashes"),
-        (counters.refused, "stops with an error"),
-        (counters.timers, "timers fired"),
-        (counters.syncs, "records written"),
-        (counters.forced, &forced),
+        (counters.boots, one_or_many(counters.boots, "boot", "boots")),
+        (counters.crashes, one_or_many(counters.crashes, "crash", "crashes")),
+        (counters.refused, one_or_many(counters.refused, "stop with an error", "stops with an error")),
+        (counters.timers, one_or_many(counters.timers, "timer fired", "timers fired")),
+        (counters.syncs, one_or_many(counters.syncs, "record written", "records written")),
+        (counters.forced, forced.as_str()),
     ];
     out.row("nodes", &list_counts(&parts));
 }

@@ -6,7 +6,7 @@ use serde::Serialize;
 use super::explanation;
 use super::first_screen::{self, LONGEST_VALUE};
 use crate::report::phrases;
-use crate::report::terminal::{TextFormat, TextReport, TextStyle, count, without_colours, without_middle};
+use crate::report::terminal::{TextFormat, TextReport, TextStyle, plural, without_colours, without_middle};
 use seedstorm_base::ids::NodeNames;
 use seedstorm_base::time::Span;
 use seedstorm_campaign::campaign::answer::{Answer, SERVICE_ENDED, failure_title};
@@ -199,9 +199,9 @@ pub(in crate::report) fn headline(
             } else {
                 "the run is very long; \"settle\" limits its last phase"
             };
-            let events = count(outcome.events);
+            let events = plural(outcome.events, "event");
             let line = format!(
-                "UNKNOWN: stopped at {at} after {events} events, more than the scenario should need (\"budget\" allows \
+                "UNKNOWN: stopped at {at} after {events}, more than the scenario should need (\"budget\" allows \
                  more); {cause}"
             );
             (TextStyle::Warning, line)

@@ -1,6 +1,7 @@
 //! What a client that is not answered has asked, and what it heard last.
 
 use super::{Clients, Stage};
+use seedstorm_base::digits::one_or_many;
 use seedstorm_model::process::Process;
 use seedstorm_model::workload::Workload;
 
@@ -13,9 +14,9 @@ impl<P: Process, W: Workload<P>> Clients<P, W> {
         });
         let attempt = open.min_by_key(|attempt| attempt.place)?;
         let (asked, unanswered) = (attempt.requests, attempt.unsettled.min(attempt.requests));
-        let refused = asked - unanswered;
+        let (refused, times) = (asked - unanswered, one_or_many(asked.into(), "time", "times"));
         Some(format!(
-            "{} {:?} was sent {asked} times, last to {}: {unanswered} without an answer, {refused} turned away",
+            "{} {:?} was sent {asked} {times}, last to {}: {unanswered} without an answer, {refused} turned away",
             attempt.id, attempt.op, attempt.to
         ))
     }

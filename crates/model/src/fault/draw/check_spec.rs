@@ -6,6 +6,7 @@ use super::{KindSpec, PlanContext};
 use crate::fault::links::Shape;
 use crate::fault::spec::{Durability, FaultForm, Faults, Per};
 use crate::fault::{FaultKind, Target};
+use seedstorm_base::digits::plural;
 use seedstorm_base::distribution::Distribution;
 use seedstorm_base::rng::Ratio;
 use seedstorm_base::time::{Span, Time};
@@ -214,9 +215,9 @@ fn check_amount(spec: &KindSpec, checker: &PlanChecker<'_>) -> Result<(), PlanEr
     };
     if entries > ENTRIES_MAX || named > NAMED_MAX {
         let message = format!(
-            "about {entries} faults in {} on {} nodes are too many for one plan; give a longer time",
+            "about {entries} faults in {} on {} are too many for one plan; give a longer time",
             Time(checker.horizon.0),
-            checker.layout.len(),
+            plural(checker.layout.len().into(), "node"),
         );
         return Err(PlanError::new(format!("{}.every", spec.path()), message));
     }

@@ -2,6 +2,7 @@
 //! In the end, they have computed all steps.
 
 use crate::checkpoint::{CheckpointConfig, Fact, Line, Worker};
+use seedstorm_base::digits::one_or_many;
 use seedstorm_model::property::measure::{Measure, Reading, Waits};
 use seedstorm_model::property::{
     ClusterLayout, ClusterView, Convergence, Evaluation, EventContext, Evidence, NodeId, NodeSet, NodeView, Property,
@@ -98,7 +99,8 @@ impl Property<Worker> for SameResult {
             None => Convergence::Done,
             Some(worker) => {
                 let told = self.told[worker];
-                Convergence::Waiting(format!("n{worker} has told {told} of {} steps", self.steps))
+                let steps = one_or_many(self.steps, "step", "steps");
+                Convergence::Waiting(format!("n{worker} has reported {told} of {} {steps}", self.steps))
             }
         }
     }

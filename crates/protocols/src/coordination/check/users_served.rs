@@ -43,7 +43,7 @@ impl Property<Coordination> for UsersServed {
     fn converged(&self, core: &NodeSet, nodes: ClusterView<'_, Coordination>) -> Convergence {
         let waits = |node: &NodeId| progress(nodes, *node).is_some_and(|now| now <= self.progress[node.index()]);
         match core.iter().find(waits) {
-            Some(node) => Convergence::Waiting(format!("{node} does not go on")),
+            Some(node) => Convergence::Waiting(format!("{node} makes no progress")),
             None => Convergence::Done,
         }
     }

@@ -69,6 +69,6 @@ impl Property<Heartbeat> for EventualWeakAccuracy {
         if watched.peek().is_none() || watched.any(|node| self.0.suspected_by(node, core, nodes).is_none()) {
             return Convergence::Done;
         }
-        Convergence::Waiting("every node in the core is suspected by another one there".to_owned())
+        Convergence::Waiting("every connected node is suspected by another one".to_owned())
     }
 }

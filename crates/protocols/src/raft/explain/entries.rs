@@ -5,6 +5,7 @@ use super::table::{self, Shown, commits, log_of, named_commit};
 use super::{Node, voters};
 use crate::narration::{add_crash, list, number};
 use crate::raft::{Fact, Index, LogEntry, Position};
+use seedstorm_base::digits::one_or_many;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Time;
 use seedstorm_model::explain::{Explanation, RunRecord};
@@ -124,8 +125,8 @@ pub(super) fn monotone_terms<P: Node>(run: &RunRecord<'_, P>, out: &mut Explanat
     }
     let raft = run.nodes.get(node)?.state.raft();
     let Position { term, index } = raft.log.last();
-    let state =
-        format!("was in term {}, with commit index {} and {} entries applied", raft.term, raft.commit, raft.applied);
+    let (applied, entries) = (raft.applied, one_or_many(raft.applied, "entry", "entries"));
+    let state = format!("was in term {}, with commit index {} and {applied} {entries} applied", raft.term, raft.commit);
     out.event(now, &format!("{node} {state}; its log ended at index {index} in term {term}"));
     let kind = &run.violation.evidence.kind;
     Some(match (run.evidence("from").zip(run.evidence("to")), run.evidence("index")) {

@@ -98,12 +98,12 @@ impl Property<Ring> for WritesKept {
     fn converged(&self, _core: &NodeSet, nodes: ClusterView<'_, Ring>) -> Convergence {
         let mut members = nodes.up_nodes().filter_map(|view| view.state.member());
         if members.any(|member| member.awaits_departure(self.copies)) {
-            return Convergence::Waiting("a member is to leave".to_owned());
+            return Convergence::Waiting("a member has yet to leave".to_owned());
         }
         let mut epochs = nodes.up_nodes().filter_map(|view| view.state.member()).map(Member::view);
         let first = epochs.next();
         if first.is_some_and(View::is_changing) || epochs.any(|view| Some(view) != first) {
-            return Convergence::Waiting("members change".to_owned());
+            return Convergence::Waiting("the membership is still changing".to_owned());
         }
         if !self.repairs {
             return Convergence::Done;
@@ -111,6 +111,10 @@ impl Property<Ring> for WritesKept {
         let is_missing =
             |copies: &[&Shared<Entry>]| copies.len() < self.copies || copies.iter().any(|copy| *copy != copies[0]);
         match found(nodes).iter().find(|(_, copies)| is_missing(copies)) {
+            // Shrinking compares the words of this reason, so they must not depend on the number.
+            Some((place, copies)) if copies.len() == 1 => {
+                Convergence::Waiting(format!("the copies of {place} are too few or differ"))
+            }
             Some((place, copies)) => {
                 Convergence::Waiting(format!("the {} copies of {place} are too few or differ", copies.len()))
             }

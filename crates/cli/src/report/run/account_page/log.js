@@ -2,7 +2,7 @@
 
 const ROW = 20;
 const KIND_NAMES = { request: "requests", connection: "connections", log: "log lines", call: "file system calls",
-  operation: "client operations", fact: "facts", fault: "faults", lifecycle: "starts and exits", data: "data in the story" };
+  operation: "client operations", fact: "facts", fault: "faults", lifecycle: "starts and exits", data: "data involved in the failure" };
 
 class Log {
   constructor(account) {
@@ -30,7 +30,7 @@ class Log {
       if (service !== null && !account.nodes_of(n).includes(service)) continue;
       if (words.length === 0 || has_words(n)) this.shown.push(n);
     }
-    const omitted = account.omitted > 0 ? `; ${count(account.omitted)} earlier entries are omitted` : "";
+    const omitted = account.omitted > 0 ? `; ${count(account.omitted)} earlier ${account.omitted === 1 ? "entry is" : "entries are"} omitted` : "";
     by_id("shown").textContent = `${count(this.shown.length)} of ${count(account.length)} entries${omitted}`;
     by_id("rows").style.height = `${this.shown.length * ROW}px`;
     this.scroll_to(this.selected);

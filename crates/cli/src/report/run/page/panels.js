@@ -160,7 +160,7 @@ class StatePanel {
     const { run, state, go } = this, span = node.span_at(state.at), about = by_id("state-about");
     const is = span === undefined ? "not started" : span.role === null ? "down" : [span.role, span.epoch > 0 ? `epoch ${span.epoch}` : ""].filter((word) => word).join(", ");
     const since = change >= 0 ? `; unchanged since ${format_instant(node.change_times[change])}` : "";
-    const thinned = node.skipped_turns > 0 ? `; the state is large, so it was not recorded after ${count(node.skipped_turns)} events; replay the run to see it there` : "";
+    const thinned = node.skipped_turns > 0 ? `; the state is large, so it was not recorded after ${count(node.skipped_turns)} ${node.skipped_turns === 1 ? "event" : "events"}; replay the run to see it there` : "";
     about.textContent = `${run.lane_name(node.lane)} at ${format_instant(state.at)}: ${is || "up"}${since}${thinned} `;
     const step = (label, to) => { const button = Object.assign(document.createElement("button"), { textContent: label, disabled: to < 0 || to >= node.change_times.length }); button.addEventListener("click", () => go({ at: node.change_times[to], lane: node.lane, record: -1 })); about.append(button, " "); };
     step("◂ previous change", change - 1);
