@@ -57,7 +57,7 @@ pub const FORMAT: u32 = 1;
 pub const REVISION: Option<&str> = None;
 
 /// A concrete scenario: every setting has one value.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct Scenario {
@@ -156,6 +156,35 @@ pub struct Scenario {
     /// Turns the scenario into a bounded model and sets its bounds. `explore` and `gate` then check every possible run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub explore: Option<Explore>,
+}
+
+// A derived `clone` is marked for inlining, so each module that calls it would compile a copy of 20 kB.
+impl Clone for Scenario {
+    #[inline(never)]
+    fn clone(&self) -> Self {
+        Self {
+            about: self.about.clone(),
+            protocol: self.protocol.clone(),
+            nodes: self.nodes.clone(),
+            params: self.params.clone(),
+            params_of: self.params_of.clone(),
+            network: self.network.clone(),
+            disk: self.disk.clone(),
+            clock: self.clock.clone(),
+            node: self.node.clone(),
+            workload: self.workload.clone(),
+            faults: self.faults.clone(),
+            expect: self.expect.clone(),
+            checks: self.checks.clone(),
+            sometimes: self.sometimes.clone(),
+            never: self.never.clone(),
+            failure: self.failure.clone(),
+            bug: self.bug.clone(),
+            budget: self.budget.clone(),
+            explore: self.explore.clone(),
+            ..*self
+        }
+    }
 }
 
 fn usual_length() -> Span {
