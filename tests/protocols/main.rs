@@ -50,7 +50,8 @@ fn sim<P: Protocol>(scenario: &str, seed: u64) -> SimOf<P> {
     runner::sim::<P>(&scenario, plan).unwrap()
 }
 
-/// Whether comparisons with theory have all rows and samples of the guide's tables. That takes many minutes.
+/// Whether comparisons with theory have all rows and samples of the tables in `benches/README.md`.
+/// That takes many minutes.
 fn wants_whole_tables() -> bool {
     scaled(100) >= 1_000
 }
