@@ -215,6 +215,55 @@ fn a_search_of_the_guide_leads_to_a_section() {
 }
 
 #[test]
+fn the_help_begins_with_the_everyday_commands_and_its_examples_work() {
+    let lab = Sandbox::new();
+    let help = lab.run(&["--help"]).out;
+    let section = |heading: &str| help.split("\n\n").find(|part| part.starts_with(heading)).unwrap().lines().skip(1);
+    let everyday: Vec<&str> = section("Everyday commands:").filter_map(|line| line.split_whitespace().next()).collect();
+    assert_eq!(everyday, ["test", "run", "replay", "gate", "sweep"]);
+    assert!(help.contains("<COMMAND>\n\nEveryday commands:"), "{help}");
+    assert!(lab.run(&["gate", "--help"]).out.contains("--seeds") && lab.run(&["-h"]).out.contains("Examples:"));
+
+    let examples: Vec<&str> = section("Examples:").filter_map(|line| line.strip_prefix("  seedstorm ")).collect();
+    let ["test -- pytest", gate, replay] = examples[..] else { panic!("{examples:?}") };
+    assert_eq!(lab.run(&gate.split(' ').collect::<Vec<_>>()).code, 1);
+    // The shell expands the pattern, and `replay` takes one file.
+    let mut files = lab.files_in("failures");
+    files.retain(|name| name.ends_with(".reproducer.json"));
+    assert!(files.len() == 1 && replay.starts_with("replay failures/*.reproducer.json"), "{files:?}");
+    assert!(lab.run(&["replay", &format!("failures/{}", files[0])]).out.contains("Replayed exactly"));
+}
+
+#[test]
+fn the_skill_is_installed_for_the_agents_of_the_project() {
+    let skill = include_str!("../../skills/seedstorm/SKILL.md");
+    assert!(skill.starts_with("---\nname: seedstorm\ndescription: "));
+    for (present, installed) in [
+        (&[][..], &[".agents"][..]),
+        (&["CLAUDE.md"], &[".claude"]),
+        (&["AGENTS.md", "CLAUDE.md"], &[".agents", ".claude"]),
+    ] {
+        let lab = Sandbox::new();
+        present.iter().for_each(|name| lab.write(name, ""));
+        assert_eq!(lab.run(&["skill"]).out, skill);
+        assert_eq!(lab.run(&["skill", "--install"]).out.lines().count(), installed.len());
+        installed.iter().for_each(|name| assert_eq!(lab.read(&format!("{name}/skills/seedstorm/SKILL.md")), skill));
+    }
+}
+
+#[test]
+fn an_edited_skill_is_replaced_only_on_request() {
+    let (lab, file) = (Sandbox::new(), "mine/seedstorm/SKILL.md");
+    assert_eq!([0, 1].map(|_| lab.run(&["skill", "--install", "mine"]).code), [0, 0]);
+    lab.write(file, "edited");
+    let said = lab.run(&["skill", "--install", "mine"]);
+    assert!(said.code == 2 && said.err.contains("--force") && lab.read(file) == "edited", "{}", said.err);
+    assert_eq!(lab.run(&["skill", "--install", "mine", "--force"]).code, 0);
+    assert_eq!(lab.read(file), lab.run(&["skill"]).out);
+    assert!(lab.run(&["skill", "--install", file]).err.contains("cannot be written"));
+}
+
+#[test]
 fn shells_propose_protocols_bugs_models_and_metrics() {
     for shell in ["bash", "zsh", "fish"] {
         let script = Sandbox::new().run(&["completions", shell]).out;

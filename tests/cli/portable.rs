@@ -66,6 +66,19 @@ fn a_gate_does_not_show_programs_its_own_output() {
 }
 
 #[test]
+fn a_private_directory_of_a_package_is_empty_for_every_user() {
+    // MariaDB's package lets only its own user and root enter it.
+    const PRIVATE: &str = "/usr/lib/mysql/plugin/auth_pam_tool_dir";
+    if require(PRIVATE) {
+        let (lab, script) =
+            (Sandbox::new(), format!("cd {PRIVATE}; test -e auth_pam_tool; echo \"got $? [$(ls)]\"; sleep 9"));
+        lab.write("lists.json", &script_scenario(&script, json!({})).to_string());
+        let said = lab.run(&["run", "lists.json", "--logs"]);
+        assert!(said.out.contains("got 1 []"), "{}{}", said.out, said.err);
+    }
+}
+
+#[test]
 fn a_reproducer_records_what_its_run_has_used() {
     let Some(lab) = project() else { return };
     let environment = &lab.json("found.json")["environment"];

@@ -6,6 +6,9 @@ use std::path::{Path, PathBuf};
 
 use pulldown_cmark::{CodeBlockKind, Event, Options, Parser, Tag};
 
+/// The skill for coding agents.
+pub(crate) const SKILL: &str = "skills/seedstorm/SKILL.md";
+
 pub(crate) fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
@@ -15,7 +18,7 @@ pub(crate) fn updates() -> bool {
     std::env::var_os("UPDATE_GUIDE").is_some()
 }
 
-/// A page of the guide, the README, or the notes for contributors.
+/// A page of the guide, the README, the skill, or the notes for contributors.
 pub(crate) struct Page {
     /// The path below the root of the repository.
     pub(crate) name: PathBuf,
@@ -34,14 +37,14 @@ pub(crate) struct Block {
 impl Page {
     /// All pages, in order of their paths.
     pub(crate) fn all() -> Vec<Self> {
-        let mut names = vec![root().join("README.md"), root().join("CONTRIBUTING.md")];
+        let mut names = vec![root().join("README.md"), root().join("CONTRIBUTING.md"), root().join(SKILL)];
         collect(&root().join("docs/src"), &mut names);
         names.sort();
-        let read = |path: PathBuf| Self {
-            name: path.strip_prefix(root()).unwrap().to_owned(),
-            text: fs::read_to_string(&path).unwrap(),
-        };
-        names.into_iter().map(read).collect()
+        names.iter().map(|path| Self::read(path)).collect()
+    }
+
+    pub(crate) fn read(path: &Path) -> Self {
+        Self { name: path.strip_prefix(root()).unwrap().to_owned(), text: fs::read_to_string(path).unwrap() }
     }
 
     /// What the page consists of, with the place of each part.

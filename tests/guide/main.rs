@@ -10,9 +10,12 @@ mod book;
 #[path = "../examples/mod.rs"]
 mod examples;
 mod found;
+mod length;
 mod links;
 mod reference;
 #[path = "../require/mod.rs"]
 mod require;
 mod settings;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod skill;
 mod transcripts;

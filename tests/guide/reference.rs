@@ -33,7 +33,8 @@ fn cell(text: &str) -> String {
 }
 
 fn sentence(text: &str) -> String {
-    format!("{}{}.", text[..1].to_uppercase(), cell(&text[1..]))
+    let text = cell(text);
+    format!("{}{}.", text[..1].to_uppercase(), &text[1..])
 }
 
 fn text<'a>(value: &'a Value, name: &str) -> &'a str {
@@ -160,11 +161,11 @@ fn measures(folder: &Path) -> String {
     page
 }
 
-const COMMANDS: [&str; 19] = [
+const COMMANDS: [&str; 20] = [
+    "test",
     "run",
     "replay",
     "gate",
-    "test",
     "crashes",
     "explore",
     "sweep",
@@ -176,6 +177,7 @@ const COMMANDS: [&str; 19] = [
     "list",
     "new",
     "guide",
+    "skill",
     "init",
     "images",
     "pack",

@@ -1,9 +1,7 @@
-import unittest
 import uuid
 from urllib.request import Request, urlopen
 
 
-class Notes(unittest.TestCase):
-    def test_store(self):
-        url = f"http://localhost:8000/notes/{uuid.uuid4()}"
-        self.assertEqual(urlopen(Request(url, b"milk", method="PUT")).status, 200)
+def test_store():
+    url = f"http://localhost:8000/notes/{uuid.uuid4()}"
+    assert urlopen(Request(url, b"milk", method="PUT")).status == 200
