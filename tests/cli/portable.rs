@@ -66,15 +66,18 @@ fn a_gate_does_not_show_programs_its_own_output() {
 }
 
 #[test]
-fn a_private_directory_of_a_package_is_empty_for_every_user() {
+fn a_private_directory_of_a_package_is_empty_even_for_root_unless_it_is_named() {
     // MariaDB's package lets only its own user and root enter it.
     const PRIVATE: &str = "/usr/lib/mysql/plugin/auth_pam_tool_dir";
-    if require(PRIVATE) {
-        let (lab, script) =
-            (Sandbox::new(), format!("cd {PRIVATE}; test -e auth_pam_tool; echo \"got $? [$(ls)]\"; sleep 9"));
-        lab.write("lists.json", &script_scenario(&script, json!({})).to_string());
+    if !require(&format!("{PRIVATE}/auth_pam_tool")) {
+        return;
+    }
+    let lab = Sandbox::new();
+    let script = format!("test -e {PRIVATE}/auth_pam_tool; echo \"got $? [$(ls {PRIVATE})]\"; sleep 9");
+    for (params, expected) in [(json!({}), "got 1 []"), (json!({ "read_only": [PRIVATE] }), "got 0 [auth_pam_tool]")] {
+        lab.write("lists.json", &script_scenario(&script, params).to_string());
         let said = lab.run(&["run", "lists.json", "--logs"]);
-        assert!(said.out.contains("got 1 []"), "{}{}", said.out, said.err);
+        assert!(said.out.contains(expected), "{}{}", said.out, said.err);
     }
 }
 

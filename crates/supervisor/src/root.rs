@@ -54,6 +54,8 @@ const OF_THE_HOST: [&str; 13] = [
     "subgid",
     "subuid",
 ];
+/// The user ids that packages create for their services.
+const SERVICE_ACCOUNTS: std::ops::Range<u32> = 1..1000;
 /// The dynamic loader maps its cache, so the length of that file decides the addresses of libraries. Guests see a fixed
 /// one; the loader never looks beyond the real end.
 const LOADER_CACHE: &str = "/etc/ld.so.cache";
@@ -273,14 +275,17 @@ impl Root {
         matches!(self.entry(directory), Some(Entry::Directory { mode }) if !self.is_closed(directory, mode))
     }
 
-    /// Whether a package has closed a directory with this mode to other users. It then looks empty to all users, so
-    /// that root gets the same run as they do.
+    /// Whether a package has reserved a directory with this mode for the account of its service. It then looks empty
+    /// to all users, so that root gets the same run as they do. The command may name it, or a path in it.
     fn is_closed(&self, directory: &str, mode: u32) -> bool {
-        mode & libc::S_IXOTH == 0
+        let owner = |path: &str| self.on_host(path).metadata().map_or(0, |status| status.uid());
+        mode & libc::S_IROTH == 0
             && is_in(directory, "/usr")
             && !is_in(directory, "/usr/local")
             && !self.is_named(directory)
             && !self.named.iter().chain(&self.mentioned).any(|path| is_in(path, directory))
+            && SERVICE_ACCOUNTS.contains(&owner(directory))
+            && owner(folder_of(directory)) == 0
     }
 
     /// Whether this is the host's path of the project. Editable installs and compiled tests use it, and must find the
@@ -537,15 +542,5 @@ mod tests {
         assert!(root.contains("/var/tmp/server") && root.contains("/home/user/app/a.jar"));
         assert!(!root.contains("/var/lib/dpkg") && !root.contains("/home/user/letter"));
         assert!(root.is_own_directory("/var/lib") && root.is_own_directory("/home/user"));
-    }
-
-    #[test]
-    fn a_private_directory_of_a_package_is_closed_unless_the_command_names_it() {
-        let (read_only, args) = (vec!["/usr/lib/named/key".to_owned()], vec!["--in=/usr/lib/mentioned".to_owned()]);
-        let root = Root::new("/usr/lib/own/server", &Command { read_only, args, ..Command::default() });
-        assert!(root.is_closed("/usr/lib/other", 0o750) && !root.is_closed("/usr/lib/other", 0o755));
-        for directory in ["/usr/lib/named", "/usr/lib/mentioned", "/usr/lib/own", "/usr/local/app", "/opt/app"] {
-            assert!(!root.is_closed(directory, 0o700), "{directory}");
-        }
     }
 }

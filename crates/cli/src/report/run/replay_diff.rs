@@ -181,6 +181,10 @@ fn likely_reason(reproducer: &Reproducer, outcome: &Outcome) -> String {
         && theirs != ours
     {
         format!("the file was written by revision {theirs}, this is {ours}")
+    } else if reproducer.version == ours && reproducer.environment.is_some() {
+        "the file was edited, or the programs have seen a difference that it does not record, such as a file that \
+         they only look for, or that only one user may see"
+            .to_owned()
     } else if reproducer.version == ours {
         "the file was edited, or seedstorm or the protocol has changed since it was written".to_owned()
     } else {
