@@ -77,7 +77,7 @@ fn a_private_directory_of_a_package_is_empty_even_for_root_unless_it_is_named() 
     for (params, expected) in [(json!({}), "got 1 []"), (json!({ "read_only": [PRIVATE] }), "got 0 [auth_pam_tool]")] {
         lab.write("lists.json", &script_scenario(&script, params).to_string());
         let said = lab.run(&["run", "lists.json", "--logs"]);
-        assert!(said.out.contains(expected), "{}{}", said.out, said.err);
+        assert!(said.err.contains(expected), "{}{}", said.out, said.err);
     }
 }
 
