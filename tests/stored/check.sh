@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks that what users stored or wrote with the released commits 3420fd6, 7d0cfa1d and d9cf7768 still works.
+# Checks that what users stored or wrote with 0.5.0 and the released commits 3420fd6, 7d0cfa1d and d9cf7768 still works.
 #
 #     check.sh files PROGRAM   runs the stored files with this build of seedstorm
 #     check.sh code            builds and tests the crates in code/ against this checkout, in its target directory
@@ -16,6 +16,7 @@
 #   models/         small models, counted losses, and their reproducers (7d0cfa1d)
 #   programs/       installed programs, client programs, a Maelstrom node, and their reproducers (7d0cfa1d)
 #   applications/   Compose files with a test that tolerates faults, and their reproducers (d9cf7768)
+#   suites/         a project for `test`, with a reproducer, a corpus, shards, accepted findings and a sweep (0.5.0)
 #   expected/       the exit code and the verdict of each command
 #
 # Runs of state machines must equal those of 7d0cfa1d, event for event. One Raft reproducer of 3420fd6 predates a
@@ -109,6 +110,7 @@ check_state_machines() {
   expect frequencies "$seedstorm" gate counted --seeds 300 --json
   expect reproducer-holds "$seedstorm" replay reproducers/everything-holds.reproducer.json --json
   expect reproducer-fails "$seedstorm" replay reproducers/raft-incomplete-leader.reproducer.json --json
+  expect reproducer-0.5 "$seedstorm" replay reproducers/raft-0.5.reproducer.json --json
   expect corpus "$seedstorm" gate --corpus corpus --json
   expect merge "$seedstorm" merge shards --json
   expect history-kv "$seedstorm" history histories/kv.edn --json
@@ -144,6 +146,14 @@ check_programs() {
   for name in forgets assertion; do
     expect "reproducer-program-compose-$name" "$seedstorm" replay "$name.reproducer.json" --json
   done
+  cd ../suites || exit 1
+  if require redis-server && require /usr/lib/python3/dist-packages/redis; then
+    expect reproducer-program-suite "$seedstorm" replay lost-note.reproducer.json --json
+    expect program-suite-corpus "$seedstorm" test --corpus regressions --corpus-only
+    expect program-suite-merge "$seedstorm" merge shards --json
+    expect program-suite-accepted "$seedstorm" test --faults calls --accept-file accepted.txt --recheck-every 0
+    expect program-suite-sweep "$seedstorm" sweep --vary db.latency=1ms,20ms --seeds 2 --out new --baseline sweep/cells.json
+  fi
 }
 
 case "$#:${1:-}" in

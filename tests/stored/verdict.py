@@ -30,6 +30,8 @@ for scenario in got.get("scenarios", []):
     show("scenario", [scenario["file"], scenario["protocol"], scenario["runs"], scenario["missing"]])
     show("  properties", sorted(scenario["evaluated"]))
     show("  findings", len(scenario["findings"]))
+    for finding in scenario.get("calls", {}).get("findings", []):
+        show("  broken call", [finding["rule"], finding["route"]])
     for name in ("events", "empty", "evaluated", "facts"):
         show("run:   " + name, scenario[name])
 for case in got.get("corpus", []):
