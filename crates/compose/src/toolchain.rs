@@ -218,6 +218,10 @@ impl<'a> Toolchain<'a> {
         }
         self.visited.push(programs.to_owned());
         self.show(programs);
+        // npm installs the dependencies of a package beside it.
+        if let Some(modules) = programs.parent().filter(|_| programs.ends_with("node_modules/.bin")) {
+            self.add_linked_packages(modules);
+        }
         let has_prefix = ["bin", "sbin", "shims"].iter().any(|name| programs.ends_with(name));
         let Some(prefix) = programs.parent().filter(|prefix| has_prefix && !is_too_wide(prefix)) else { return };
         if programs.ends_with("shims") || INSTALLATION_MARKS.iter().any(|name| prefix.join(name).exists()) {

@@ -178,6 +178,19 @@ fn the_machine_has_the_toolchain_but_not_the_home_directory() {
 }
 
 #[test]
+fn an_npm_program_outside_the_project_has_its_dependencies() {
+    let lab = without_compose(&[
+        ("tools/node_modules/tool/cli", "#!/bin/sh -e\ncat ${0%/*}/../other/data; [ ! -e ${0%/*}/../../key ]; exit 42"),
+        ("tools/node_modules/other/data", ""),
+        ("tools/key", ""),
+    ]);
+    shell(&lab, "mkdir work tools/node_modules/.bin; ln -s ../tool/cli tools/node_modules/.bin/tool");
+    let path = format!("{}:/usr/bin:/bin", lab.path("tools/node_modules/.bin").display());
+    let mut command = once(&lab, &["--", "tool"]);
+    assert_has(&exits(1, command.env("PATH", path).current_dir(lab.path("work"))), &["code 42"]);
+}
+
+#[test]
 fn a_stated_path_starts_no_version_manager_on_the_host() {
     let lab = without_compose(&[
         ("pyenv/bin/pyenv", "#!/bin/sh\n: >$PYENV_ROOT/ran"),
