@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use seedstorm_base::digits::count;
+use seedstorm_base::digits::{count, plural};
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_model::process::capture::UnsyncedChange;
@@ -371,10 +371,10 @@ impl Exchange {
     }
 
     fn of_connection(&self) -> (String, bool) {
-        let [sent, received] = self.bytes.map(count);
-        let counts = format!("{sent} bytes sent, {received} received");
+        let [sent, received] = [plural(self.bytes[0], "byte"), count(self.bytes[1])];
+        let counts = format!("{sent} sent, {received} received");
         match self.ending.map(|(_, ending)| ending) {
-            _ if self.is_one_way => (format!("{sent} bytes sent"), false),
+            _ if self.is_one_way => (format!("{sent} sent"), false),
             Some(ending @ (Ending::Refused | Ending::Unreachable)) => (ending.text().to_owned(), true),
             ending if self.arrived.is_none() => ("no answer".to_owned(), ending.is_some()),
             Some(Ending::Reset) => (format!("{counts}, then reset"), true),

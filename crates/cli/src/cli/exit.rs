@@ -31,7 +31,7 @@ pub enum Exit {
 
 const TABLE: [(Exit, &str); 10] = [
     (Exit::Holds, "success: all properties hold, or the expected violation occurred"),
-    (Exit::Safety, "a safety property is violated, or a history is not linearizable or serializable"),
+    (Exit::Safety, "a safety property is violated, or a history fails its check"),
     (Exit::Input, "invalid input"),
     (Exit::Liveness, "a liveness property is violated"),
     (Exit::Nondeterministic, "two runs of one seed differ, or a replay differs from the recorded run"),

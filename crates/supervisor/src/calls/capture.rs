@@ -1,5 +1,6 @@
 //! Describes for reports the system calls that use the simulated disk, and those that a fault has failed.
 
+use seedstorm_base::digits::one_or_many;
 use seedstorm_machine::files::folder_of;
 use seedstorm_model::process::capture::{CallResult, NodeEvent, SystemCall};
 use seedstorm_model::process::site::Call;
@@ -116,21 +117,23 @@ impl<W: World> Machine<W> {
     /// `done` is the result of a call that has succeeded.
     fn arguments_in_words(&self, thread: usize, done: Option<u64>) -> String {
         let [_, second, third, fourth, ..] = self.threads[thread].call_arguments();
+        let bytes = |count: u64| one_or_many(count, "byte", "bytes");
         let data = |offset: Option<u64>, is_write: bool| {
             let length = done.unwrap_or(third);
             let data = self.load(thread, Ptr(second), (length as usize).min(SEARCHED)).ok();
             let text = data.filter(|_| is_write || done.is_some()).map(|data| text_in(&data)).unwrap_or_default();
             let of = if length < third { format!(" of {third}") } else { String::new() };
-            format!("{length}{of} bytes{}{text}", offset.map(|at| format!(" at offset {at}")).unwrap_or_default())
+            let at = offset.map(|at| format!(" at offset {at}")).unwrap_or_default();
+            format!("{length}{of} {}{at}{text}", bytes(third))
         };
         match table::row(self.threads[thread].call_number()).map(|row| row.number) {
             Some(Sysno::open) => open_flags(second),
             Some(Sysno::openat) => open_flags(third),
-            Some(Sysno::truncate | Sysno::ftruncate) => format!("to {second} bytes"),
+            Some(Sysno::truncate | Sysno::ftruncate) => format!("to {second} {}", bytes(second)),
             Some(call @ (Sysno::read | Sysno::write)) => data(None, call == Sysno::write),
             Some(call @ (Sysno::pread64 | Sysno::pwrite64)) => data(Some(fourth), call == Sysno::pwrite64),
             Some(Sysno::readv | Sysno::writev | Sysno::preadv | Sysno::pwritev) => {
-                done.map(|length| format!("{length} bytes")).unwrap_or_default()
+                done.map(|length| format!("{length} {}", bytes(length))).unwrap_or_default()
             }
             _ => self.second_path(thread).map(|name| format!("to {name}")).unwrap_or_default(),
         }

@@ -1,5 +1,7 @@
 //! Hashes each system call and its data into the fingerprint, and formats calls as `strace` does.
 
+use seedstorm_base::digits::one_or_many;
+
 use crate::abi::{Ptr, encode_path};
 use crate::machine::{Answer, Machine};
 use crate::table::{self, Type};
@@ -86,7 +88,8 @@ impl<W: World> Machine<W> {
         if !self.preload.is_active && self.world.records_calls() {
             let id = self.threads[thread].id;
             let shown = bytes[..bytes.len().min(RECORDED)].escape_ascii();
-            self.world.record_call(self.now, format!("thread {id} {what} \"{shown}\", {} bytes", bytes.len()));
+            let unit = one_or_many(bytes.len() as u64, "byte", "bytes");
+            self.world.record_call(self.now, format!("thread {id} {what} \"{shown}\", {} {unit}", bytes.len()));
         }
         let (whole, rest) = bytes.as_chunks();
         for &word in whole {

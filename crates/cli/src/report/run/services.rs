@@ -33,7 +33,7 @@ pub(crate) fn text(scenario: &Scenario, outcome: &Outcome, format: TextFormat) -
     out.table("services", &table);
     if let Some(boot) = scenario.boot {
         let [ready, faults] = [boot.lasts, scenario.run_for - boot.lasts].map(short_duration);
-        out.row("times", &format!("ready after {ready}; faults would then go on for {faults}"));
+        out.row("times", &format!("ready after {ready}; in other runs, faults follow for {faults}"));
     }
     assertions::add_results(&mut out, &outcome.assertions);
     outcome.warnings().iter().for_each(|note| out.row_in(TextStyle::Warning, "note", note));
