@@ -73,7 +73,7 @@ fn the_skill_leads_from_a_weak_test_to_a_regression_test() {
     let found = project.expect("mv planted failures; basename failures/*.shrunk.json .shrunk.json", 0, "false_success");
     let [replay, keep] = [replay, keep].map(|script| script.replace("NAME", found.trim()));
     project.expect(&replay, 1, "db is unreachable from app");
-    project.expect(&keep, 1, "1 of 1 corpus case failed");
+    project.expect(&keep, 1, "FAILS (safety): 1 of 1 corpus case failed");
 
     project.edit("app.py", IGNORES_ERROR, REPORTS_ERROR);
     project.expect(run_again, 0, "HOLDS");

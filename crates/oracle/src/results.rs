@@ -278,8 +278,8 @@ impl fmt::Display for Gap {
                 run the application's dependencies as services of their own"
                 .to_owned(),
             Self::InProcess => "the tests send no HTTP or gRPC request to another machine, so they seem to call the \
-                application in-process or to start it themselves, and only resent Redis pushes can be checked; to \
-                break other calls, run the application as a service or with --start, and test it over the network"
+                application in-process or to start it themselves; seedstorm then breaks no calls, except pushes to \
+                Redis; let the tests reach the application over the network, as a service or with --start"
                 .to_owned(),
             Self::Undecoded { caller, callee, is_tls: true } => format!(
                 "{caller} reaches {callee} over TLS, which hides its requests and writes; turn TLS off for the tests, \

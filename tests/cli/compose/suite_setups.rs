@@ -48,6 +48,20 @@ grep new "$3"
 }
 
 #[test]
+fn a_missing_image_leads_to_installed_programs() {
+    let lab = project("services: {db: {image: 'redis:7'}}", &[]);
+    assert_has(&exits(2, &mut once(&lab, &["--", "true"])), &["the image redis:7", "init --installed"]);
+    let lab = project("services: {db: {command: no-such-program}}", &[]);
+    assert!(!exits(2, &mut once(&lab, &["--", "true"])).contains("init --installed"));
+}
+
+#[test]
+fn tests_that_call_no_service_are_told_so_before_the_remaining_seeds() {
+    let lab = project("services: {db: {command: sleep 1000}}", &[]);
+    assert_has(&expect(&lab, 0, "test --seeds 6 -- true").err, &["the remaining runs look only for flaky tests"]);
+}
+
+#[test]
 fn services_come_first_then_the_setup_then_the_application() {
     if !require("nc") {
         return;
@@ -255,7 +269,7 @@ fn go_tests_are_compiled_outside_and_again_for_a_replay() {
     let words = ["--", "go", "test", "-count", "1", "./...", "-run", "A$|B$"];
     assert_has(&exits(1, &mut once(&lab, &words)), &["TestA"]);
     let file = reproducer(&lab);
-    assert_has(&expect(&lab, 1, &format!("replay {file} --logs")).err, &["PASS: TestB"]);
+    assert_has(&expect(&lab, 1, &format!("replay {file} --logs")).err, &["host --- PASS: TestB"]);
 
     let mut edited = lab.json(&file);
     for flag in ["-toolexec=false", "-coverpkg"] {

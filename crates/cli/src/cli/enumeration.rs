@@ -47,6 +47,9 @@ const FIRST_SEEDS_DIVISOR: u32 = 10;
 /// How many violations get a story and an HTML report. Each takes a few runs.
 const MOST_REPORTS: usize = 5;
 
+const ONLY_TIMING: &str = "note: the tests send no request to a service, so there is no call to break; \
+    the remaining runs look only for flaky tests";
+
 /// What an enumeration needs besides the options of its campaign.
 pub(super) struct Enumeration<'a> {
     pub(super) job: &'a Job<'a>,
@@ -112,6 +115,10 @@ impl Enumeration<'_> {
         } else if has_violation && options.fail_fast {
             outcome.end = StopReason::FailFast;
         } else if !seeds.is_empty() && options.deadline.is_none_or(|deadline| Instant::now() < deadline) {
+            // The verdict says this too, but only after minutes.
+            if calls.as_ref().is_some_and(|it| it.points.is_empty() && it.gaps.contains(&Gap::InProcess)) {
+                self.progress.print_line(ONLY_TIMING);
+            }
             outcome.extend(run(&CampaignOptions { seeds, ..options.clone() }));
         }
         (outcome, calls)

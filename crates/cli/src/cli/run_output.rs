@@ -324,6 +324,8 @@ impl RunOutput {
         thread_local!(static NAMES: RefCell<NodeNames> = RefCell::default());
         let print: Reader = |at, node, line| {
             let name = NAMES.with_borrow(|names| names.of(node));
+            // Go's tests mark the lines about themselves with this character.
+            let line = line.strip_prefix('\x16').unwrap_or(line);
             let line = format!("{at} {}\n", visible(&format!("{name} {line}").replace('\t', "    ")));
             // A closed pipe is not an error.
             let _ = std::io::stderr().write_all(line.as_bytes());

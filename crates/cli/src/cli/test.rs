@@ -27,6 +27,7 @@ use super::heartbeat::Task;
 use super::progress::Progress;
 use super::scenario_campaign::{Ended, ScenarioCampaign, all_cores, scenario_path};
 use super::scenario_files::{note_origin, note_roles};
+use super::shell::command;
 use super::suite_args::SuiteArgs;
 use super::{corpus, interrupt, shard};
 use crate::report::campaign::text;
@@ -168,7 +169,13 @@ impl Args {
         preset.apply(&mut document)?;
         let mut job = Job::new(runners, document)?;
         if job.missing().is_some() {
-            return Err(job.all_missing().into());
+            let missing = job.all_missing();
+            if missing.iter().any(|error| [".image", ".build"].iter().any(|key| error.path.ends_with(key))) {
+                let init = command("init --installed");
+                console
+                    .print_note(&format!("if you cannot get an image, `{init}` proposes installed programs instead"));
+            }
+            return Err(missing.into());
         }
         let trial = Task::begin(|| "making a trial run without faults".to_owned());
         let (scenario, _) = job.prepare(Seed(self.first()))?;

@@ -143,10 +143,12 @@ impl TimeLimit {
     pub(super) fn notes(&self) -> Vec<String> {
         let mut notes = Vec::new();
         if let Some(Some(run)) = self.state.abandoned.get() {
-            notes.push(format!("--for has cancelled the unfinished runs; {run}"));
+            notes.push(format!("the time limit (--for) has ended the search and cancelled its last runs; {run}"));
         }
         if self.final_flag().load(Ordering::Relaxed) {
-            notes.push("--for has left too little time to repeat runs, or to explain and shrink findings".to_owned());
+            notes.push(
+                "the time limit (--for) has left no time to repeat runs, or to explain and shrink findings".to_owned(),
+            );
         }
         notes
     }

@@ -346,7 +346,11 @@ pub(super) fn scenario_verdict(scenario: &ScenarioResults) -> (TextStyle, String
         }
         (CampaignVerdict::Safety, _) if tally.suite.is_some() => format!("FAILS: {}", suite::failures(scenario)),
         (CampaignVerdict::Holds, None) if calls::has_attempts(scenario) || !new.is_empty() => {
-            let of_calls = if calls::has_attempts(scenario) { " or with a broken call" } else { "" };
+            let of_calls = if calls::has_attempts(scenario) {
+                format!(", and no {new}violation with a broken call")
+            } else {
+                String::new()
+            };
             format!("HOLDS: no {new}failure in {}{of_calls}", plural(tally.runs, "seed"))
         }
         (CampaignVerdict::Holds, None) => format!("HOLDS: {}", confidence_text(tally.failures(), tally.runs)),
@@ -429,6 +433,9 @@ pub(super) fn campaign_verdict(results: &Results) -> (TextStyle, String) {
     let failing = results.corpus.iter().filter(|case| case.is_bad()).count() as u64;
     let mut parts =
         vec![plural(results.scenarios.len() as u64, "scenario"), plural(sum(|scenario| scenario.tally.runs), "run")];
+    if results.scenarios.is_empty() && !results.corpus.is_empty() {
+        parts.clear();
+    }
     let states = sum(|scenario| scenario.explored.as_ref().map_or(0, |model| model.states));
     let branches = sum(|scenario| scenario.guided.as_ref().map_or(0, |guided| guided.branches));
     parts.extend((branches > 0).then(|| branch_count(branches)));

@@ -58,6 +58,9 @@ fn add_faults(out: &mut TextReport, scenario: &Scenario, outcome: &Outcome) {
 }
 
 fn add_invariants(out: &mut TextReport, outcome: &Outcome) {
+    if outcome.properties.is_empty() {
+        return;
+    }
     let idle = outcome.properties.iter().filter(|line| line.evaluated == 0).map(|line| line.info.name);
     let idle: Vec<&str> = idle.collect();
     let held = outcome.properties.len() - idle.len() - outcome.counted.len();

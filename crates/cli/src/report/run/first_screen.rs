@@ -8,7 +8,7 @@ use seedstorm_model::failure::{FAILED_TEST, LAST_OUTPUT, REASON};
 
 use super::abridged::without_padding;
 use super::excerpt::format_instant;
-use super::story::{CONTEXT, FAULT, LOGS};
+use super::story::{CONTEXT, FAULT, LOGS, REPEATED};
 use crate::report::terminal::{TextFormat, TextReport, TextStyle, clipped, visible, without_middle, wrapped};
 
 /// The number of lines of an answer with its headline. A title and a note precede it on a screen of 25 lines.
@@ -98,8 +98,9 @@ fn differences(answer: &Answer, height: usize, format: TextFormat) -> TextReport
         let needs = |frames| difference(&lines[place], frames, format).height();
         let fitting = (0..=SHOWN_FRAMES).rev().find(|&frames| needs(frames) <= left);
         let Some(frames) = fitting.or(is_first.then_some(0)) else {
-            // A shorter line may still fit, unless it needs this one as its request.
-            waiting.retain(|&it| lines[it].depth == 0 && lines[it].kind != CONTEXT);
+            // A shorter line may still fit, unless it needs this one as its request. A retry of this one does not.
+            let is_retry = |line: &AnswerLine| line.kind == REPEATED && line.who == lines[place].who;
+            waiting.retain(|&it| lines[it].depth == 0 && lines[it].kind != CONTEXT || is_retry(&lines[it]));
             continue;
         };
         (left, shown[place], is_first) = (left.saturating_sub(needs(frames)), Some(frames), false);
@@ -260,5 +261,28 @@ mod tests {
             assert!(["word", "pause of db", "k0", REPLAY_IT].iter().all(|part| screen.contains(part)), "{text}");
             assert!(text.matches("word").count() >= words && text.contains("end") && !text.contains("k29"), "{text}");
         }
+    }
+
+    #[test]
+    fn a_retry_is_shown_although_the_broken_call_does_not_fit() {
+        let line = |kind: &str, who: &str, text: &str, depth| AnswerLine {
+            at: Time::ZERO,
+            kind: kind.to_owned(),
+            who: who.to_owned(),
+            text: text.to_owned(),
+            contrast: String::new(),
+            details: Vec::new(),
+            depth,
+            rank: 2,
+            is_background: false,
+        };
+        let lines = vec![
+            line(CONTEXT, "test -> api", "POST /orders", 0),
+            line("answer", "api -> bank", &"long ".repeat(100), 1),
+            line("new", "bank -> db", "INSERT", 2),
+            line(REPEATED, "api -> bank", "POST /charges", 1),
+        ];
+        let text = differences(&Answer { differences: lines, ..Answer::default() }, 5, TextFormat::PLAIN).into_text();
+        assert!(text.contains("POST /charges") && !text.contains("long") && !text.contains("INSERT"), "{text}");
     }
 }

@@ -58,11 +58,10 @@ impl ReplayDiff {
             _ => was == is,
         };
         if has_verdict && !is_same {
-            differences.push(format!(
-                "the file says: {}; now: {}",
-                failure_text(was.as_ref()),
-                failure_text(is.as_ref())
-            ));
+            // Only two failures need their details, to show how they differ.
+            let has_details = was.is_some() && is.is_some();
+            let [was, is] = [was, is].map(|failure| failure_text(failure.as_ref(), has_details));
+            differences.push(format!("the file says: {was}; now: {is}"));
         }
         if let Some(digest) = reproducer.digest.filter(|&digest| digest != outcome.digest) {
             differences.push(format!("the file has digest {digest}; now it is {}", outcome.digest));
@@ -92,15 +91,14 @@ impl ReplayDiff {
     }
 }
 
-fn failure_text(failure: Option<&Failure>) -> String {
-    match failure {
-        None => "no failure".to_owned(),
-        Some(Failure { kind: FailureKind::Panic, at, evidence, .. }) => format!("panic at {at} ({evidence})"),
-        Some(Failure { kind: FailureKind::Endless, at, .. }) => format!("event limit reached at {at}"),
-        Some(Failure { property, at, evidence, .. }) => match without_colours(&evidence.to_string()) {
-            text if failure_title(property, evidence) == property => format!("{property} violated at {at} ({text})"),
-            text => format!("a violation at {at} ({text})"),
-        },
+fn failure_text(failure: Option<&Failure>, has_details: bool) -> String {
+    let Some(Failure { kind, property, at, evidence }) = failure else { return "no failure".to_owned() };
+    let text = without_colours(&evidence.to_string());
+    match kind {
+        FailureKind::Panic => format!("panic at {at} ({evidence})"),
+        FailureKind::Endless => format!("event limit reached at {at}"),
+        _ if failure_title(property, evidence) != property => format!("a violation at {at} ({text})"),
+        _ => format!("{property} violated at {at} ({})", if has_details { &text } else { &evidence.kind }),
     }
 }
 

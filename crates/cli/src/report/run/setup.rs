@@ -296,10 +296,11 @@ impl RunSetup<'_> {
         };
         let delay =
             self.scenario.settle_delay.map(|delay| format!("; messages between recovering nodes take at most {delay}"));
-        let may_end_early = stored::read(&self.scenario.params).is_ok_and(|settings| settings.quiet_after.is_some());
-        let at_most = if may_end_early { "at most " } else { "" };
+        let settings = stored::read(&self.scenario.params).ok();
+        let at_most = if settings.as_ref().is_some_and(|it| it.quiet_after.is_some()) { "at most " } else { "" };
         let phases = format!("{at_most}{run_for} with faults{then}{outside}{}", delay.unwrap_or_default());
-        out.row("phases", &phases);
+        let is_suite = settings.is_some_and(|it| it.suite);
+        out.row("phases", if is_suite { "faults go on until the tests end" } else { &phases });
         if let Expect::Violates(property) = &self.scenario.expect {
             out.row("expected", &format!("{property} is violated"));
         }

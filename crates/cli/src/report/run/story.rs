@@ -60,6 +60,8 @@ const SLOW: Span = Span::ms(100);
 /// The kinds of lines that are shown in a style of their own.
 pub(super) const FAULT: &str = "fault";
 pub(super) const CONTEXT: &str = "context";
+/// The kind of a line whose request was sent again.
+pub(super) const REPEATED: &str = "repeated";
 /// The text of a line of a log begins with this.
 pub(super) const LOGS: &str = "logs: ";
 
@@ -233,14 +235,14 @@ impl Telling<'_> {
             }
             Difference::Slow { usually, .. } => ("slow", format!("{other}: after {}", short_duration(usually))),
             Difference::Missing => ("missing", "only in the passing run".to_owned()),
-            Difference::Repeated { .. } => ("repeated", "sent again, although the first had arrived".to_owned()),
+            Difference::Repeated { .. } => (REPEATED, "sent again, although the first had arrived".to_owned()),
             Difference::New => ("new", String::new()),
             Difference::Overlap { with } => ("overlap", format!("only here, it overlaps {}", self.mention(with))),
             Difference::Overtook { other } => ("overtook", format!("only here, it precedes {}", self.mention(other))),
             Difference::Acknowledged => ("acknowledged", "acknowledged, but missing later".to_owned()),
             Difference::Reconnected => ("reconnected", "on a new connection".to_owned()),
             Difference::Resembles { first } => (
-                "repeated",
+                REPEATED,
                 format!("probably sent again; the copy sent at {} had arrived", format_instant(self.entry(first).at)),
             ),
             Difference::Exit => ("exit", String::new()),
