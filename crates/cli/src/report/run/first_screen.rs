@@ -20,6 +20,8 @@ const LEFT_BY_OTHERS: usize = 9;
 const LEFT_BY_REPEATS: usize = 12;
 /// How many frames of a stack the first screen has.
 const SHOWN_FRAMES: usize = 5;
+/// How many characters of a retry are shown if all of it does not fit. That there was one matters most.
+const SHORTEST_RETRY: usize = 32;
 /// Fewer lines of a test's code say no more than its message.
 const FEWEST_CODE_LINES: usize = 3;
 /// How many characters of a value are printed, unless it is a test's message. JSON and the HTML report have all.
@@ -82,7 +84,7 @@ fn is_quoted(line: &AnswerLine, answer: &Answer) -> bool {
 
 /// The differences with the best ranks that fit into this many lines, and at least one.
 fn differences(answer: &Answer, height: usize, format: TextFormat) -> TextReport {
-    let (lines, mut out) = (&answer.differences, TextReport::new(format));
+    let (mut lines, mut out) = (answer.differences.clone(), TextReport::new(format));
     let mut waiting: Vec<usize> =
         (0..lines.len()).filter(|&place| !lines[place].is_background && !is_quoted(&lines[place], answer)).collect();
     // The cause already names the faults and the delays, so the test's code says more.
@@ -95,6 +97,9 @@ fn differences(answer: &Answer, height: usize, format: TextFormat) -> TextReport
     let mut is_first = true;
     while let Some(best) = (0..waiting.len()).min_by_key(|&at| lines[waiting[at]].rank) {
         let place = waiting.remove(best);
+        if lines[place].kind == REPEATED && difference(&lines[place], 0, format).height() > left {
+            lines[place].text = clipped(&lines[place].text, SHORTEST_RETRY);
+        }
         let needs = |frames| difference(&lines[place], frames, format).height();
         let fitting = (0..=SHOWN_FRAMES).rev().find(|&frames| needs(frames) <= left);
         let Some(frames) = fitting.or(is_first.then_some(0)) else {
@@ -280,7 +285,7 @@ mod tests {
             line(CONTEXT, "test -> api", "POST /orders", 0),
             line("answer", "api -> bank", &"long ".repeat(100), 1),
             line("new", "bank -> db", "INSERT", 2),
-            line(REPEATED, "api -> bank", "POST /charges", 1),
+            line(REPEATED, "api -> bank", &format!("POST /charges {}", "body ".repeat(100)), 1),
         ];
         let text = differences(&Answer { differences: lines, ..Answer::default() }, 5, TextFormat::PLAIN).into_text();
         assert!(text.contains("POST /charges") && !text.contains("long") && !text.contains("INSERT"), "{text}");
