@@ -229,8 +229,8 @@ fn the_help_begins_with_the_everyday_commands_and_its_examples_work() {
     assert_eq!(lab.run(&gate.split(' ').collect::<Vec<_>>()).code, 1);
     // The shell expands the pattern, and `replay` takes one file.
     let mut files = lab.files_in("failures");
-    files.retain(|name| name.contains("raft") && name.ends_with(".reproducer.json"));
-    assert!(files.len() == 1 && replay.starts_with("replay failures/*raft*.reproducer.json"), "{files:?}");
+    files.retain(|name| name.starts_with("default-raft") && name.ends_with(".reproducer.json"));
+    assert!(files.len() == 1 && replay.starts_with("replay failures/default-raft*.reproducer.json"), "{files:?}");
     assert!(lab.run(&["replay", &format!("failures/{}", files[0])]).out.contains("Replayed exactly"));
 }
 

@@ -57,8 +57,10 @@ fn a_missing_image_leads_to_installed_programs() {
 
 #[test]
 fn tests_that_call_no_service_are_told_so_before_the_remaining_seeds() {
-    let lab = project("services: {db: {command: sleep 1000}}", &[]);
-    assert_has(&expect(&lab, 0, "test --seeds 6 -- true").err, &["the remaining runs look only for flaky tests"]);
+    for lab in [without_compose(&[]), project("services: {db: {command: sleep 1000}}", &[])] {
+        let said = expect(&lab, 0, "test --seeds 6 --for 1h -- true");
+        assert_has(&said.err, &["no call to break", "the runs look only for flaky tests"]);
+    }
 }
 
 #[test]

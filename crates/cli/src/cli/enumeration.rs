@@ -14,7 +14,7 @@ use std::time::Instant;
 use seedstorm_base::rng::{RngKey, Seed};
 use seedstorm_campaign::accept::{self, AcceptEntry};
 use seedstorm_campaign::calls::{self, EnumerationOptions};
-use seedstorm_campaign::campaign::call_summary::{FindingGroup, REPLAY};
+use seedstorm_campaign::campaign::call_summary::{FindingGroup, REPLAY, has_no_point};
 use seedstorm_campaign::campaign::{
     Artifacts, CampaignOptions, CampaignOutcome, CoverageGap, Job, ScenarioResults, Shard, StopReason,
 };
@@ -34,6 +34,7 @@ use super::run_request::RunRequest;
 use super::saved_report::SavedReport;
 use super::stop_timer::StopTimer;
 use super::time_limit::TimeLimit;
+use crate::report::campaign::calls::why_no_point;
 use crate::report::files::REPRODUCER_SUFFIX;
 use crate::report::run::setup::RunSetup;
 use crate::report::terminal::clipped;
@@ -46,9 +47,6 @@ const FIRST_SEEDS_DIVISOR: u32 = 10;
 
 /// How many violations get a story and an HTML report. Each takes a few runs.
 const MOST_REPORTS: usize = 5;
-
-const ONLY_TIMING: &str = "note: the tests send no request to a service, so there is no call to break; \
-    the remaining runs look only for flaky tests";
 
 /// What an enumeration needs besides the options of its campaign.
 pub(super) struct Enumeration<'a> {
@@ -86,6 +84,7 @@ impl Enumeration<'_> {
         // One machine has no calls, which is known at once. Its seeds share more boots if they run together.
         if self.job.node_names().0.len() == 1 {
             let (calls, _) = self.enumerate((options, limit), &mut || true, errors);
+            self.announce_only_timing(calls.as_ref(), options);
             return (run(options), calls);
         }
         let (Range { start, end }, now) = (options.seeds.clone(), Instant::now());
@@ -115,13 +114,19 @@ impl Enumeration<'_> {
         } else if has_violation && options.fail_fast {
             outcome.end = StopReason::FailFast;
         } else if !seeds.is_empty() && options.deadline.is_none_or(|deadline| Instant::now() < deadline) {
-            // The verdict says this too, but only after minutes.
-            if calls.as_ref().is_some_and(|it| it.points.is_empty() && it.gaps.contains(&Gap::InProcess)) {
-                self.progress.print_line(ONLY_TIMING);
-            }
+            self.announce_only_timing(calls.as_ref(), options);
             outcome.extend(run(&CampaignOptions { seeds, ..options.clone() }));
         }
         (outcome, calls)
+    }
+
+    /// Says that there is no call to break before the seeds use up a time limit. The verdict says it only minutes later.
+    fn announce_only_timing(&self, calls: Option<&CallResults>, options: &CampaignOptions) {
+        let may_take_long = options.deadline.is_some() && options.seeds.end - options.seeds.start > FIRST_SEEDS;
+        if let Some(calls) = calls.filter(|it| may_take_long && has_no_point(it)) {
+            let why = why_no_point(calls);
+            self.progress.print_line(&format!("note: no call to break: {why}; the runs look only for flaky tests"));
+        }
     }
 
     /// Compares the first few violations with a passing run, and writes their reports, unless `stop` comes first.

@@ -57,7 +57,7 @@ const EXAMPLES: &str = "  seedstorm test -- pytest
       Run your tests under the timing of a busy machine, and with broken calls.
   seedstorm gate raft --bug no-log-check --seeds 50
       Inject a bug into the built-in Raft, find it, and save a reproducer.
-  seedstorm replay failures/*raft*.reproducer.json --open
+  seedstorm replay failures/default-raft*.reproducer.json --open
       Repeat that run, and open its HTML report.";
 
 /// Replaces clap's flat list of commands. A group lists only the commands that this build has.

@@ -1,6 +1,6 @@
 //! Reports of campaigns: findings and coverage for a terminal, GitHub and JUnit; the kill matrix; shrunk scenarios.
 
-mod calls;
+pub(crate) mod calls;
 mod calls_page;
 mod caveats;
 pub(crate) mod crashes;

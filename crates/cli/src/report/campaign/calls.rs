@@ -154,9 +154,10 @@ pub(super) fn other_findings(scenario: &ScenarioResults) -> String {
     part(warnings(scenario).len(), "warning") + &part(accepted(scenario).len(), "accepted finding")
 }
 
-fn why_no_point(calls: &CallResults) -> &'static str {
+/// Why there is no call to break.
+pub(crate) fn why_no_point(calls: &CallResults) -> &'static str {
     match () {
-        () if calls.gaps.contains(&Gap::InProcess) => "the tests send no request to a service",
+        () if calls.gaps.contains(&Gap::InProcess) => "the tests send no HTTP or gRPC request to a service",
         () if calls.gaps.contains(&Gap::NoCalls) => "no service calls another one",
         () if matches!(calls.gaps[..], [Gap::FailedRun(_)]) => "the run that records the calls could not be finished",
         () => "see the notes",

@@ -104,8 +104,11 @@ fn differences(answer: &Answer, height: usize, format: TextFormat) -> TextReport
         let fitting = (0..=SHOWN_FRAMES).rev().find(|&frames| needs(frames) <= left);
         let Some(frames) = fitting.or(is_first.then_some(0)) else {
             // A shorter line may still fit, unless it needs this one as its request. A retry of this one does not.
-            let is_retry = |line: &AnswerLine| line.kind == REPEATED && line.who == lines[place].who;
-            waiting.retain(|&it| lines[it].depth == 0 && lines[it].kind != CONTEXT || is_retry(&lines[it]));
+            let within = lines[place..].iter().take_while(|line| line.depth > 0 || line.kind == FAULT).count();
+            let is_retry = |it: usize| {
+                (place..place + within).contains(&it) && lines[it].kind == REPEATED && lines[it].who == lines[place].who
+            };
+            waiting.retain(|&it| lines[it].depth == 0 && lines[it].kind != CONTEXT || is_retry(it));
             continue;
         };
         (left, shown[place], is_first) = (left.saturating_sub(needs(frames)), Some(frames), false);

@@ -300,7 +300,7 @@ impl RunSetup<'_> {
         let at_most = if settings.as_ref().is_some_and(|it| it.quiet_after.is_some()) { "at most " } else { "" };
         let phases = format!("{at_most}{run_for} with faults{then}{outside}{}", delay.unwrap_or_default());
         let is_suite = settings.is_some_and(|it| it.suite);
-        out.row("phases", if is_suite { "faults go on until the tests end" } else { &phases });
+        out.row("phases", if is_suite { "the tests decide how long the run lasts" } else { &phases });
         if let Expect::Violates(property) = &self.scenario.expect {
             out.row("expected", &format!("{property} is violated"));
         }
