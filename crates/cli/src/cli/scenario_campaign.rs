@@ -80,6 +80,7 @@ impl ScenarioCampaign<'_> {
             Some(enumeration) => enumeration.between_seeds((&self.options, limit), &run, &mut errors),
             None => (run(&self.options), None),
         };
+        limit.inspect(|limit| limit.note_end_of_search());
         errors.extend(outcome.failed.take().map(CliError::from));
         let mut interrupted = outcome.end == StopReason::Interrupted && interrupt.load(Ordering::Relaxed);
         if self.options.deadline.is_none() {

@@ -58,6 +58,12 @@ struct State {
 }
 
 impl State {
+    /// Cancels the seeds, and records the slow run that this abandons.
+    fn cancel_search(&self, slow_run: fn() -> Option<String>) {
+        self.abandoned.get_or_init(|| slow_run().filter(|_| !self.breaks_calls.load(Ordering::Relaxed)));
+        self.ends_search.store(true, Ordering::Relaxed);
+    }
+
     /// All failed runs count as one. An accepted flaky test that has never passed must also run without faults.
     fn findings_to_explain(&self) -> u32 {
         let of_seeds = self.has_failed_run.load(Ordering::Relaxed) || !self.has_steady_run.load(Ordering::Relaxed);
@@ -84,9 +90,7 @@ impl TimeLimit {
                 None => return POLL_INTERVAL,
             };
             if started.elapsed() >= search_ends {
-                let runs_seeds = !shared.breaks_calls.load(Ordering::Relaxed);
-                shared.abandoned.get_or_init(|| heartbeat::slow_run().filter(|_| runs_seeds));
-                shared.ends_search.store(true, Ordering::Relaxed);
+                shared.cancel_search(heartbeat::slow_run);
             }
             shared.ends_all.fetch_or(started.elapsed() >= all_ends, Ordering::Relaxed);
             POLL_INTERVAL
@@ -109,6 +113,11 @@ impl TimeLimit {
         self.state.has_steady_run.fetch_or(earlier >= 0, Ordering::Relaxed);
         self.state.has_failed_run.fetch_or(has_failed, Ordering::Relaxed);
         self.state.first_run.get_or_init(|| self.started.elapsed());
+    }
+
+    /// Later runs explain or shrink the findings, so the end of the search's time does not abandon them.
+    pub(super) fn note_end_of_search(&self) {
+        self.state.abandoned.get_or_init(|| None);
     }
 
     /// How long an enumeration of calls may take from now. It leaves at most a fifth of the time to what follows it.
@@ -157,6 +166,19 @@ impl TimeLimit {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_search_that_has_ended_is_not_reported_as_cancelled() {
+        for (has_ended, notes) in [(false, 1), (true, 0)] {
+            let total = Duration::from_secs(300);
+            let limit = TimeLimit::start(Allowance { total, shrinking: total, extra: Duration::ZERO });
+            if has_ended {
+                limit.note_end_of_search();
+            }
+            limit.state.cancel_search(|| Some("a run is at 1s".to_owned()));
+            assert_eq!(limit.notes().len(), notes);
+        }
+    }
 
     #[test]
     fn the_search_leaves_time_for_what_follows_it() {
