@@ -195,8 +195,9 @@ impl Proposal {
         let path: Vec<String> = programs.iter().cloned().chain(own).map(|it| scalar(&it.to_string_lossy())).collect();
         let is_new = !path.is_empty() && translation.scenario["params"].get("path").is_none();
         let path = is_new.then(|| format!("  path: [{}]\n", path.join(", ")));
-        let installed =
-            proposal.has_installed.then_some("  installed: true # The other services run their own commands.\n");
+        let installed = proposal
+            .has_installed
+            .then_some("  installed: true # Services run installed programs instead of their images.\n");
         let shared = path.unwrap_or_default() + installed.unwrap_or_default();
         if !shared.is_empty() {
             proposal.text = format!("x-seedstorm:\n{shared}");
