@@ -22,6 +22,8 @@ const LEFT_BY_REPEATS: usize = 12;
 const SHOWN_FRAMES: usize = 5;
 /// How many characters of a retry are shown if all of it does not fit. That there was one matters most.
 const SHORTEST_RETRY: usize = 32;
+/// How many lines a call leaves to its retry.
+const LEFT_FOR_RETRY: usize = 2;
 /// Fewer lines of a test's code say no more than its message.
 const FEWEST_CODE_LINES: usize = 3;
 /// How many characters of a value are printed, unless it is a test's message. JSON and the HTML report have all.
@@ -82,6 +84,13 @@ fn is_quoted(line: &AnswerLine, answer: &Answer) -> bool {
     logged.is_some_and(|logged| answer.messages.iter().any(|(_, message)| message.contains(logged)))
 }
 
+/// The line that sends a call again, within the same request.
+fn retry_of(lines: &[AnswerLine], call: usize) -> Option<usize> {
+    let mut within = (call + 1..lines.len()).take_while(|&it| lines[it].depth > 0 || lines[it].kind == FAULT);
+    let is_first = lines[call].depth > 0 && lines[call].kind != REPEATED;
+    within.find(|&it| is_first && lines[it].kind == REPEATED && lines[it].who == lines[call].who)
+}
+
 /// The differences with the best ranks that fit into this many lines, and at least one.
 fn differences(answer: &Answer, height: usize, format: TextFormat) -> TextReport {
     let (mut lines, mut out) = (answer.differences.clone(), TextReport::new(format));
@@ -100,15 +109,14 @@ fn differences(answer: &Answer, height: usize, format: TextFormat) -> TextReport
         if lines[place].kind == REPEATED && difference(&lines[place], 0, format).height() > left {
             lines[place].text = clipped(&lines[place].text, SHORTEST_RETRY);
         }
+        let retry = retry_of(&lines, place).filter(|it| waiting.contains(it));
+        // The cause already names a broken call, so its retry says more.
+        let reserved = retry.filter(|&it| lines[it].rank <= lines[place].rank).map_or(0, |_| LEFT_FOR_RETRY);
         let needs = |frames| difference(&lines[place], frames, format).height();
-        let fitting = (0..=SHOWN_FRAMES).rev().find(|&frames| needs(frames) <= left);
+        let fitting = (0..=SHOWN_FRAMES).rev().find(|&frames| needs(frames) + reserved <= left);
         let Some(frames) = fitting.or(is_first.then_some(0)) else {
-            // A shorter line may still fit, unless it needs this one as its request. A retry of this one does not.
-            let within = lines[place..].iter().take_while(|line| line.depth > 0 || line.kind == FAULT).count();
-            let is_retry = |it: usize| {
-                (place..place + within).contains(&it) && lines[it].kind == REPEATED && lines[it].who == lines[place].who
-            };
-            waiting.retain(|&it| lines[it].depth == 0 && lines[it].kind != CONTEXT || is_retry(it));
+            // A shorter line may still fit, unless it needs this one as its request.
+            waiting.retain(|&it| lines[it].depth == 0 && lines[it].kind != CONTEXT || Some(it) == retry);
             continue;
         };
         (left, shown[place], is_first) = (left.saturating_sub(needs(frames)), Some(frames), false);
@@ -284,13 +292,17 @@ mod tests {
             rank: 2,
             is_background: false,
         };
-        let lines = vec![
-            line(CONTEXT, "test -> api", "POST /orders", 0),
-            line("answer", "api -> bank", &"long ".repeat(100), 1),
-            line("new", "bank -> db", "INSERT", 2),
-            line(REPEATED, "api -> bank", &format!("POST /charges {}", "body ".repeat(100)), 1),
-        ];
-        let text = differences(&Answer { differences: lines, ..Answer::default() }, 5, TextFormat::PLAIN).into_text();
-        assert!(text.contains("POST /charges") && !text.contains("long") && !text.contains("INSERT"), "{text}");
+        // The shorter call would fit without its retry.
+        for words in [30, 100] {
+            let lines = vec![
+                line(CONTEXT, "test -> api", "POST /orders", 0),
+                line("answer", "api -> bank", &"long ".repeat(words), 1),
+                line("new", "bank -> db", "INSERT", 2),
+                line(REPEATED, "api -> bank", &format!("POST /charges {}", "body ".repeat(100)), 1),
+            ];
+            let answer = Answer { differences: lines, ..Answer::default() };
+            let text = differences(&answer, 5, TextFormat { width: 80, ..TextFormat::PLAIN }).into_text();
+            assert!(text.contains("POST /charges") && !text.contains("long") && !text.contains("INSERT"), "{text}");
+        }
     }
 }
