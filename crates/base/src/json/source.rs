@@ -25,7 +25,11 @@ impl de::Error for Error {
 
     // Uses the terms of JSON: `null` instead of "unit value".
     fn invalid_type(found: Unexpected<'_>, expected: &dyn Expected) -> Self {
-        Self::custom(serde_json::Error::invalid_type(found, expected))
+        match found {
+            Unexpected::Unit | Unexpected::Float(_) => Self::custom(serde_json::Error::invalid_type(found, expected)),
+            // Untagged enums discard such errors in every valid scenario, so this is not formatted twice.
+            _ => Self::custom(format_args!("invalid type: {found}, expected {expected}")),
+        }
     }
 
     fn invalid_value(found: Unexpected<'_>, expected: &dyn Expected) -> Self {

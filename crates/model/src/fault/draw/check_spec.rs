@@ -34,8 +34,8 @@ impl Faults {
         self.check_also()?;
         self.check_jitter(&checker)?;
         for spec in &specs {
-            check_kind_spec(spec, &checker)?;
-            check_share(spec, self.swarm)?;
+            let checked = check_kind_spec(spec, &checker).and_then(|()| check_share(spec, self.swarm));
+            checked.map_err(|error| error.under(&spec.path()))?;
         }
         checker.check_timeline(&self.timeline)?;
         for (n, entry) in self.timeline.iter().enumerate() {
@@ -120,30 +120,31 @@ fn is_drawn_name(id: &str, spec: &KindSpec) -> bool {
     number(rest) || per_node.is_some_and(|(node, n)| number(node) && number(n))
 }
 
+/// The paths in the errors of this function and the following ones start within the kind. Every seed makes these checks,
+/// so only an error gets a whole path.
 fn check_kind_spec(spec: &KindSpec, checker: &PlanChecker<'_>) -> Result<(), PlanError> {
-    let path = |field: &str| format!("{}.{field}", spec.path());
     if spec.every == Span::ZERO {
-        return Err(PlanError::new(path("every"), "must be longer than zero, such as \"5s\""));
+        return Err(PlanError::new("every", "must be longer than zero, such as \"5s\""));
     }
-    checker.check_target(&spec.who, matches!(spec.form, FaultForm::Links { .. }), &path("who"))?;
+    checker.check_target(&spec.who, matches!(spec.form, FaultForm::Links { .. }), "who")?;
     if let Some(after) = &spec.after {
-        checker.check_trigger(&after.fact, &path("after.fact"))?;
+        checker.check_trigger(&after.fact, "after.fact")?;
     }
     let is_several = matches!(spec.who, Target::Majority | Target::Share(_) | Target::LinksBetween(_));
     if spec.per == Per::Node && (spec.who.is_late_bound() || is_several) {
         let message = "faults can be scheduled per node only if the target is fixed; omit \"per\", or name nodes, a \
             group or a zone";
-        return Err(PlanError::new(path("per"), message));
+        return Err(PlanError::new("per", message));
     }
     if spec.kind == FaultKind::Start {
-        checker.check_spares_only(&spec.who, &path("who"))?;
+        checker.check_spares_only(&spec.who, "who")?;
     }
     let one_by_one = matches!(spec.form, FaultForm::Retire(_) | FaultForm::Upgrade(..));
     if one_by_one && matches!(spec.who, Target::Majority | Target::Share(_)) {
         let message = "this affects one node after another; omit \"who\", and limit their number with \"at_most\"";
-        return Err(PlanError::new(path("who"), message));
+        return Err(PlanError::new("who", message));
     }
-    check_form(spec, checker, &path)?;
+    check_form(spec, checker)?;
     check_amount(spec, checker)
 }
 
@@ -154,49 +155,42 @@ fn check_share(spec: &KindSpec, swarm: bool) -> Result<(), PlanError> {
         () if spec.who.is_late_bound() => return Ok(()),
         () => "a share needs a role or a fact as its target; give \"who\": {\"role\": …}",
     };
-    Err(PlanError::new(format!("{}.aimed", spec.path()), message))
+    Err(PlanError::new("aimed", message))
 }
 
-fn check_form(spec: &KindSpec, checker: &PlanChecker<'_>, path: &dyn Fn(&str) -> String) -> Result<(), PlanError> {
+fn check_form(spec: &KindSpec, checker: &PlanChecker<'_>) -> Result<(), PlanError> {
     match &spec.form {
         FaultForm::Drift(ppm) if ppm[0] > ppm[1] => {
-            Err(PlanError::new(path("ppm"), format!("the lower value comes first: [{}, {}]", ppm[1], ppm[0])))
+            Err(PlanError::new("ppm", format!("the lower value comes first: [{}, {}]", ppm[1], ppm[0])))
         }
-        FaultForm::Drift(ppm) => {
-            ppm.iter().enumerate().try_for_each(|(n, &ppm)| check_drift(ppm, &path(&format!("ppm[{n}]"))))
-        }
+        FaultForm::Drift(ppm) => check_drift(ppm[0], "ppm[0]").and_then(|()| check_drift(ppm[1], "ppm[1]")),
         FaultForm::Links { shapes, flaps, .. } => {
-            shapes.iter().try_for_each(|&shape| check_shape(shape, spec.kind, &path("shapes")))?;
-            check_shapes(shapes, flaps.as_ref(), checker, path)
+            shapes.iter().try_for_each(|&shape| check_shape(shape, spec.kind, "shapes"))?;
+            check_shapes(shapes, flaps.as_ref(), checker)
         }
         FaultForm::Damage(_, what) if what.is_empty() => {
-            Err(PlanError::new(path("what"), "the list is empty; omit it to use all kinds of damage"))
+            Err(PlanError::new("what", "the list is empty; omit it to use all kinds of damage"))
         }
         _ => Ok(()),
     }
 }
 
-fn check_shapes(
-    shapes: &[Shape],
-    flaps: Option<&Distribution>,
-    checker: &PlanChecker<'_>,
-    path: &dyn Fn(&str) -> String,
-) -> Result<(), PlanError> {
+fn check_shapes(shapes: &[Shape], flaps: Option<&Distribution>, checker: &PlanChecker<'_>) -> Result<(), PlanError> {
     if shapes.is_empty() {
-        return Err(PlanError::new(path("shapes"), "the list is empty; omit it to use all shapes"));
+        return Err(PlanError::new("shapes", "the list is empty; omit it to use all shapes"));
     }
     if flaps.is_some_and(Distribution::is_zero) {
-        return Err(PlanError::new(path("flaps"), "the half-period must be longer than zero"));
+        return Err(PlanError::new("flaps", "the half-period must be longer than zero"));
     }
     if flaps.is_some() && !shapes.contains(&Shape::Flapping) {
         return Err(PlanError::new(
-            path("flaps"),
+            "flaps",
             "only the shape \"flapping\" has a half-period, and it is missing in \"shapes\"",
         ));
     }
     if shapes == [Shape::Ring] && checker.layout.len() as usize > RING_MAX {
         let message = format!("a ring can have at most {RING_MAX} nodes; there are {}", checker.layout.len());
-        return Err(PlanError::new(path("shapes"), message));
+        return Err(PlanError::new("shapes", message));
     }
     Ok(())
 }
@@ -219,7 +213,7 @@ fn check_amount(spec: &KindSpec, checker: &PlanChecker<'_>) -> Result<(), PlanEr
             Time(checker.horizon.0),
             plural(checker.layout.len().into(), "node"),
         );
-        return Err(PlanError::new(format!("{}.every", spec.path()), message));
+        return Err(PlanError::new("every", message));
     }
     Ok(())
 }

@@ -29,7 +29,7 @@ impl Names<'_> {
     /// The first name that is not known.
     pub fn check_faults(&self, faults: &Faults) -> Result<(), PlanError> {
         for spec in faults.kind_specs() {
-            self.check_target(&spec.who, &format!("{}.who", spec.path()))?;
+            self.check_target(&spec.who, "who").map_err(|error| error.under(&spec.path()))?;
             if let Some(after) = &spec.after {
                 self.check_awaited(&after.fact, format!("{}.after.fact", spec.path()))?;
             }

@@ -26,6 +26,11 @@ impl PlanError {
     pub(super) fn new(path: impl Into<String>, message: impl Into<String>) -> Self {
         Self { path: path.into(), message: message.into() }
     }
+
+    /// The same error, with this path before its own.
+    pub(super) fn under(self, parent: &str) -> Self {
+        Self { path: format!("{parent}.{}", self.path), ..self }
+    }
 }
 
 impl fmt::Display for PlanError {

@@ -184,8 +184,11 @@ impl Faults {
             &mut self.cluster_kind_specs(),
             &mut self.machine_kind_specs(),
         ];
-        let mut specs: Vec<KindSpec> = kinds.into_iter().flatten().filter_map(Option::take).collect();
-        specs.sort_by_key(|kind_spec| kind_spec.kind);
+        // The specifications are large, so each is moved only once.
+        let mut places: Vec<&mut Option<KindSpec>> = kinds.into_iter().flatten().filter(|it| it.is_some()).collect();
+        places.sort_by_key(|place| place.as_ref().map(|spec| spec.kind));
+        let mut specs = Vec::with_capacity(places.len());
+        specs.extend(places.into_iter().filter_map(Option::take));
         specs
     }
 
@@ -305,7 +308,8 @@ impl Faults {
     }
 
     fn awaited(&self, is_meant: fn(&str) -> bool) -> Vec<(String, String)> {
-        let drawn = self.kind_specs().into_iter().filter_map(|spec| Some((spec.path(), spec.after?.fact)));
+        let specs = self.kind_specs();
+        let drawn = specs.iter().filter_map(|spec| spec.after.as_ref().map(|after| (spec.path(), after.fact.clone())));
         let given = self.timeline.iter().enumerate();
         let given = given.filter_map(|(n, entry)| Some((format!("timeline[{n}]"), entry.after.as_ref()?.fact.clone())));
         drawn.chain(given).filter(|(_, text)| is_meant(text)).collect()
