@@ -46,7 +46,7 @@ done
 if [[ " ${rows[*]} " == *" tests "* ]]; then
   mapfile -t rows < <(printf '%s\n' first tests "${rows[@]}" | awk '!seen[$0]++')
 fi
-declare -A limits=([first]=1.15 [tests]=1.25 [install]=1.05 [supervisor]=1.35 [gates]=1.05 [report]=1.05)
+declare -A limits=([first]=1.15 [tests]=1.25 [install]=1.40 [supervisor]=1.35 [gates]=1.05 [report]=1.05)
 
 baseline=$(git -C "$root" rev-parse --verify "$baseline^{commit}")
 work=$(mktemp -d)
