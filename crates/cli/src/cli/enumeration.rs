@@ -120,7 +120,7 @@ impl Enumeration<'_> {
         (outcome, calls)
     }
 
-    /// Says that there is no call to break before the seeds use up a time limit. The verdict says it only minutes later.
+    /// Says that there is no call to break, before the seeds use up a time limit of minutes.
     fn announce_only_timing(&self, calls: Option<&CallResults>, options: &CampaignOptions) {
         let may_take_long = options.deadline.is_some() && options.seeds.end - options.seeds.start > FIRST_SEEDS;
         if let Some(calls) = calls.filter(|it| may_take_long && has_no_point(it)) {

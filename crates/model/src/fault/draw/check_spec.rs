@@ -120,8 +120,8 @@ fn is_drawn_name(id: &str, spec: &KindSpec) -> bool {
     number(rest) || per_node.is_some_and(|(node, n)| number(node) && number(n))
 }
 
-/// The paths in the errors of this function and the following ones start within the kind. Every seed makes these checks,
-/// so only an error gets a whole path.
+/// The paths in the errors of this function and the following ones start within the kind. Every seed makes these
+/// checks, so only an error gets a whole path.
 fn check_kind_spec(spec: &KindSpec, checker: &PlanChecker<'_>) -> Result<(), PlanError> {
     if spec.every == Span::ZERO {
         return Err(PlanError::new("every", "must be longer than zero, such as \"5s\""));
