@@ -141,6 +141,24 @@ fn only_the_fault_that_broke_a_request_has_interrupted_it() {
 }
 
 #[test]
+fn an_ordinary_log_line_long_after_the_passing_run_is_only_background() {
+    let failing = vec![
+        fault("reset", [10, 10], Harm::Breaks),
+        log(20_000, "using the spare"),
+        request(TEST, [100_000, 100_009], "GET /stock", "3"),
+        log(100_001, "filling the cache"),
+        log(200_000, "OSError: down"),
+        log(300_000, "checkpoint starting"),
+        request(TEST, [302_000, 302_009], "GET /price", "500"),
+    ];
+    let passing = vec![request(TEST, [20, 29], "GET /stock", "3"), request(TEST, [30, 39], "GET /price", "450")];
+    let text = story(failing, passing.clone()).join("\n");
+    assert!(["spare", "cache", "OSError"].iter().all(|it| text.contains(it)) && !text.contains("checkpoint"), "{text}");
+    let after_outage = vec![fault("outage", [10, 300_000], Harm::Breaks), log(300_001, "using the spare")];
+    assert!(story(after_outage, passing).concat().contains("spare"));
+}
+
+#[test]
 fn a_read_that_overtakes_a_background_write_is_a_race() {
     let run = |written: u64, state: &str| {
         vec![

@@ -3,6 +3,7 @@
 use seedstorm_base::time::Span;
 
 use super::{Ranks, Selection};
+use crate::blame::{AFTERMATH, distance};
 use crate::difference::Difference;
 use crate::entry::{Entry, Kind, Topic};
 use crate::outline::Table;
@@ -10,6 +11,8 @@ use crate::values::pattern;
 
 /// For how long before an exit, and after a failed test, the lines of a log belong to it.
 const DYING: Span = Span::ms(20);
+/// An ordinary log line that comes this long after the end of the passing run is probably from a timer.
+const MUCH_LATER: Span = Span::secs(60);
 /// Parts of the frames of runtimes and their libraries.
 const RUNTIMES: [&str; 5] = ["/src/runtime/", "node:internal", "java.base/", "/lib/python", "/rustc/"];
 /// The starts of the lines that only introduce a stack.
@@ -203,6 +206,16 @@ impl Selection<'_> {
         self.add_distinct(&errors, Difference::New, Ranks(3, 4));
         self.add_distinct(&within, Difference::New, Ranks(4, 4));
         self.add_distinct(&warnings, Difference::New, if self.of.has_clients { Ranks(5, 1) } else { Ranks(6, 3) });
+        let (periodic, others): (Vec<usize>, Vec<usize>) = others.into_iter().partition(|&it| self.may_be_periodic(it));
         self.add_distinct(&others, Difference::New, Ranks(10, 3));
+        self.add_distinct(&periodic, Difference::New, Ranks(super::ASIDE, 3));
+    }
+
+    /// Whether the passing run may lack a line only because it was shorter, as with a database's periodic checkpoint.
+    fn may_be_periodic(&self, index: usize) -> bool {
+        let entry = &self.of.run.entries[index];
+        self.of.usual().entries.last().is_some_and(|last| entry.at > last.at + MUCH_LATER)
+            && self.of.run.places[index].parent.is_none()
+            && self.disturbances.iter().all(|&fault| distance(&self.entries[fault], entry) > AFTERMATH)
     }
 }
