@@ -73,6 +73,8 @@ pub struct StoryLine {
     pub difference: Difference,
     /// Within how many requests of the story it has happened. These never have a worse rank.
     pub depth: usize,
+    /// The entry of the innermost of those requests, in the failing account.
+    pub parent: Option<usize>,
     /// Lines with lower ranks explain more.
     pub rank: usize,
     /// How many others like it are left out.

@@ -78,6 +78,8 @@ impl Selection<'_> {
     fn add(&mut self, index: usize, difference: Difference, rank: usize) {
         let (place, own) = (self.of.run.places[index], self.of.differences.get(index).copied().flatten());
         let difference = own.filter(|_| difference == Difference::Context).unwrap_or(difference);
+        // The servers of a cluster mostly work on other things than the request that happens to be open.
+        let parent = place.parent.filter(|_| !self.of.has_clients);
         if let Some(known) = self.position(index) {
             let line = &mut self.lines[known];
             line.rank = line.rank.min(rank);
@@ -88,10 +90,9 @@ impl Selection<'_> {
             }
         } else {
             let (at, depth) = (self.of.moment(index), if self.of.has_clients { 0 } else { place.depth });
-            self.lines.push(StoryLine { index, at, difference, depth, rank, repeats: 0 });
+            self.lines.push(StoryLine { index, at, difference, depth, parent, rank, repeats: 0 });
         }
-        // The servers of a cluster mostly work on other things than the request that happens to be open.
-        if let Some(parent) = place.parent.filter(|_| !self.of.has_clients) {
+        if let Some(parent) = parent {
             self.add(parent, Difference::Context, rank);
         }
     }

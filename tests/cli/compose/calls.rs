@@ -159,19 +159,34 @@ fn the_rules_on_writes_find_their_bugs_in_postgres() {
 }
 
 #[test]
+#[ignore = "it boots PostgreSQL several times"]
+fn the_first_screen_shows_a_retry_instead_of_a_checkpoint_of_postgres() {
+    if require("/usr/lib/postgresql") && require("/usr/lib/python3/dist-packages/psycopg2") {
+        let api = python("api", "sql_api.py", ", depends_on: {db: {condition: service_healthy}}");
+        let lab = application(&[POSTGRES, &api, &python("test", "test.py charges", ", depends_on: [api]")]);
+        let report = expect(&lab, 1, "test --faults calls --recheck-every 0 --no-shrink --fail-fast --jobs 1").out;
+        assert_has(&report, &["double_write", "FAULT request-1 (described above)", "[sent again, although"]);
+        assert!(!report.contains("checkpoint"), "{report}");
+    }
+}
+
+#[test]
 fn many_requests_with_background_work_are_held_only_until_it_is_done() {
     if require(PYTHON) {
         let lab = with_store("many.py", ", x-seedstorm: {exempt: kill}");
-        // A hold stops only the monotonic clock. If the test fails in the reference run, the results have a gap.
-        let test = "import time, web
+        // A hold stops only the monotonic clock. The test fails if it sees the right holds, and a gap in the results
+        // shows that this has happened in the reference run.
+        let test = "import os, time, web
 holds = []
 for key in range(12):
     wall, own = time.time(), time.monotonic()
     assert web.call('api', f'PUT /letters/{key}') == 202
     holds.append(round(time.time() - wall - (time.monotonic() - own)))
-assert holds[0] != 35 or holds == [35] * 8 + [2, 3, 4, 5], holds";
+assert os.environ['FIXED'] or holds != [35] * 8 + [2, 3, 4, 5]";
         lab.write("many.py", test);
         let report = expect(&lab, 0, TEST).out;
+        assert!(calls(&lab)["gaps"].to_string().contains("short_settle"), "{report}");
+        let report = expect_with(&lab, &[("FIXED", "1")], 0, TEST).out;
         assert_eq!(calls(&lab)["gaps"].as_array().map_or(0, Vec::len), 0, "{report}");
         assert_has(&report, &["1 of 1 injection point"]);
     }

@@ -211,6 +211,7 @@ impl Selection<'_> {
                     at,
                     difference: Difference::Missing,
                     depth: place.depth,
+                    parent: parent_of(index),
                     rank,
                     repeats: 0,
                 });

@@ -63,6 +63,9 @@ pub struct AnswerLine {
     pub details: Vec<String>,
     /// Within how many of the listed requests it has happened.
     pub depth: usize,
+    /// The position of the innermost of those requests in the list.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub parent: Option<usize>,
     /// Lines with lower ranks explain more.
     pub rank: usize,
     /// Whether it says too little for the first screen.

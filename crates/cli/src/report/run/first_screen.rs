@@ -20,10 +20,8 @@ const LEFT_BY_OTHERS: usize = 9;
 const LEFT_BY_REPEATS: usize = 12;
 /// How many frames of a stack the first screen has.
 const SHOWN_FRAMES: usize = 5;
-/// How many characters of a retry are shown if all of it does not fit. That there was one matters most.
-const SHORTEST_RETRY: usize = 32;
-/// How many lines a call leaves to its retry.
-const LEFT_FOR_RETRY: usize = 2;
+/// How many characters of a retry or its request are shown if they do not fit. That there was a retry matters most.
+const SHORTEST_TEXT: usize = 32;
 /// Fewer lines of a test's code say no more than its message.
 const FEWEST_CODE_LINES: usize = 3;
 /// How many characters of a value are printed, unless it is a test's message. JSON and the HTML report have all.
@@ -84,11 +82,18 @@ fn is_quoted(line: &AnswerLine, answer: &Answer) -> bool {
     logged.is_some_and(|logged| answer.messages.iter().any(|(_, message)| message.contains(logged)))
 }
 
-/// The line that sends a call again, within the same request.
-fn retry_of(lines: &[AnswerLine], call: usize) -> Option<usize> {
-    let mut within = (call + 1..lines.len()).take_while(|&it| lines[it].depth > 0 || lines[it].kind == FAULT);
-    let is_first = lines[call].depth > 0 && lines[call].kind != REPEATED;
-    within.find(|&it| is_first && lines[it].kind == REPEATED && lines[it].who == lines[call].who)
+/// A line with only the start of its text. If that cuts off its outcome, only a retry keeps its contrast.
+fn shortened(line: &AnswerLine) -> AnswerLine {
+    let text = clipped(&line.text, SHORTEST_TEXT);
+    let contrast = if line.kind == REPEATED || text == line.text { line.contrast.clone() } else { String::new() };
+    AnswerLine { text, contrast, ..line.clone() }
+}
+
+/// The best waiting retry within a request, followed by the waiting requests around it, from the inside out.
+fn retry_with_requests(lines: &[AnswerLine], waiting: &[usize]) -> Vec<usize> {
+    let retries = waiting.iter().copied().filter(|&it| lines[it].kind == REPEATED && lines[it].parent.is_some());
+    let around = |&it: &usize| lines[it].parent.filter(|request| *request < it && waiting.contains(request));
+    std::iter::successors(retries.min_by_key(|&it| lines[it].rank), around).collect()
 }
 
 /// The differences with the best ranks that fit into this many lines, and at least one.
@@ -105,18 +110,24 @@ fn differences(answer: &Answer, height: usize, format: TextFormat) -> TextReport
     let (mut left, mut shown) = (height.saturating_sub(out.height()), vec![None; lines.len()]);
     let mut is_first = true;
     while let Some(best) = (0..waiting.len()).min_by_key(|&at| lines[waiting[at]].rank) {
-        let place = waiting.remove(best);
-        if lines[place].kind == REPEATED && difference(&lines[place], 0, format).height() > left {
-            lines[place].text = clipped(&lines[place].text, SHORTEST_RETRY);
+        // The cause already names a broken call, so its retry says more. Lines without a better rank leave room for it.
+        let mut kept = retry_with_requests(&lines, &waiting);
+        let least_height = |&it: &usize| difference(&shortened(&lines[it]), 0, format).height();
+        if kept.iter().map(least_height).sum::<usize>() > left {
+            kept.clear();
         }
-        let retry = retry_of(&lines, place).filter(|it| waiting.contains(it));
-        // The cause already names a broken call, so its retry says more.
-        let reserved = retry.filter(|&it| lines[it].rank <= lines[place].rank).map_or(0, |_| LEFT_FOR_RETRY);
+        let place = waiting.remove(best);
+        let yields = kept.first().is_some_and(|&retry| lines[retry].rank <= lines[place].rank);
+        let reserved: usize = kept.iter().filter(|&&it| yields && it != place).map(least_height).sum();
+        let may_shorten = lines[place].kind == REPEATED || kept.contains(&place);
+        if may_shorten && difference(&lines[place], 0, format).height() + reserved > left {
+            lines[place] = shortened(&lines[place]);
+        }
         let needs = |frames| difference(&lines[place], frames, format).height();
         let fitting = (0..=SHOWN_FRAMES).rev().find(|&frames| needs(frames) + reserved <= left);
         let Some(frames) = fitting.or(is_first.then_some(0)) else {
             // A shorter line may still fit, unless it needs this one as its request.
-            waiting.retain(|&it| lines[it].depth == 0 && lines[it].kind != CONTEXT || Some(it) == retry);
+            waiting.retain(|&it| lines[it].depth == 0 && lines[it].kind != CONTEXT || kept.contains(&it));
             continue;
         };
         (left, shown[place], is_first) = (left.saturating_sub(needs(frames)), Some(frames), false);
@@ -258,6 +269,7 @@ mod tests {
                 contrast,
                 details: Vec::new(),
                 depth: 0,
+                parent: None,
                 rank,
                 is_background: false,
             }
@@ -279,30 +291,69 @@ mod tests {
         }
     }
 
-    #[test]
-    fn a_retry_is_shown_although_the_broken_call_does_not_fit() {
-        let line = |kind: &str, who: &str, text: &str, depth| AnswerLine {
+    /// A request whose call is broken and sent again. A log line and another request lie between the two copies.
+    fn with_retry(callee: &str, words: usize) -> Answer {
+        let line = |kind: &str, who: &str, text: &str, contrast: &str, parent: Option<usize>| AnswerLine {
             at: Time::ZERO,
             kind: kind.to_owned(),
             who: who.to_owned(),
             text: text.to_owned(),
-            contrast: String::new(),
+            contrast: contrast.to_owned(),
             details: Vec::new(),
-            depth,
+            depth: parent.map_or(0, |it| it + 1),
+            parent,
             rank: 2,
             is_background: false,
         };
-        // The shorter call would fit without its retry.
-        for words in [30, 100] {
-            let lines = vec![
-                line(CONTEXT, "test -> api", "POST /orders", 0),
-                line("answer", "api -> bank", &"long ".repeat(words), 1),
-                line("new", "bank -> db", "INSERT", 2),
-                line(REPEATED, "api -> bank", &format!("POST /charges {}", "body ".repeat(100)), 1),
-            ];
-            let answer = Answer { differences: lines, ..Answer::default() };
-            let text = differences(&answer, 5, TextFormat { width: 80, ..TextFormat::PLAIN }).into_text();
-            assert!(text.contains("POST /charges") && !text.contains("long") && !text.contains("INSERT"), "{text}");
+        let (who, body) = (format!("api -> {callee}"), "word ".repeat(words));
+        let again = "sent again, although the first had arrived";
+        let differences = vec![
+            line("slow", "test -> api", &format!("POST /orders {body}=> 201"), "usually faster", None),
+            line("answer", &who, &format!("POST /charges {body}=> reset"), "passing run: 201", Some(0)),
+            line("new", &format!("{callee} -> db"), "INSERT", "", Some(1)),
+            line("new", "db", "logs: could not receive data from client: Connection reset by peer", "", None),
+            line("failed", "worker -> db", "SELECT 1", "", None),
+            line(REPEATED, &who, &format!("POST /charges {body}=> 201"), again, Some(0)),
+        ];
+        Answer { differences, ..Answer::default() }
+    }
+
+    fn words_on_screen(answer: &Answer, height: usize) -> String {
+        let report = differences(answer, height, TextFormat { width: 80, ..TextFormat::PLAIN });
+        assert!(report.height() <= height);
+        report.into_text().split_whitespace().collect::<Vec<_>>().join(" ")
+    }
+
+    #[test]
+    fn a_retry_is_shown_whatever_lies_between_it_and_the_broken_call() {
+        for callee in ["bank", "payment-gateway-of-the-european-subsidiary"] {
+            for (words, height) in [0, 30, 100].into_iter().flat_map(|words| (5..HEIGHT).map(move |it| (words, it))) {
+                let text = words_on_screen(&with_retry(callee, words), height);
+                assert!(text.contains("POST /orders") && text.contains("sent again"), "{height}: {text}");
+                assert!(text.contains("passing run") || !text.contains("INSERT"), "{height}: {text}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_nested_retry_is_shown_with_all_its_requests_or_not_at_all() {
+        let mut answer = with_retry("bank", 100);
+        let retry = &mut answer.differences[5];
+        (retry.who, retry.depth, retry.parent) = ("bank -> db".to_owned(), 2, Some(1));
+        for height in 3..HEIGHT {
+            let text = differences(&answer, height, TextFormat { width: 80, ..TextFormat::PLAIN }).into_text();
+            let has_retry = text.contains("bank -> db: POST");
+            assert_eq!(has_retry, height >= 5, "{height}: {text}");
+            assert!(!has_retry || text.contains("test -> api") && text.contains("api -> bank"), "{height}: {text}");
+        }
+    }
+
+    #[test]
+    fn an_impossible_parent_in_an_edited_file_is_ignored() {
+        for parent in [5, 99] {
+            let mut answer = with_retry("bank", 0);
+            answer.differences[5].parent = Some(parent);
+            assert!(words_on_screen(&answer, HEIGHT).contains("sent again"));
         }
     }
 }

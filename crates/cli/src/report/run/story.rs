@@ -254,7 +254,7 @@ impl Telling<'_> {
         let (entry, (kind, contrast)) = (self.diagnosis.entry(line), self.contrast(line));
         let in_cause = self.story.faults().iter().take(NAMED_FAULTS).find(|fault| fault.index == line.index);
         let mut text = match (line.difference, in_cause) {
-            (Difference::Fault, Some(fault)) => format!("FAULT {}", self.id(fault)),
+            (Difference::Fault, Some(fault)) => format!("FAULT {} (described above)", self.id(fault)),
             (Difference::Missing, _) => format!("MISSING {}", clipped(&entry.text, self.extent.characters)),
             _ => what(entry, self.extent),
         };
@@ -263,6 +263,7 @@ impl Telling<'_> {
         }
         let details = entry.details.iter().take(MOST_FRAMES).map(|frame| clipped(frame, 200)).collect();
         let StoryLine { at, depth, rank, .. } = *line;
+        let is_parent = |it: &StoryLine| Some(it.index) == line.parent && it.difference != Difference::Missing;
         AnswerLine {
             at,
             kind: kind.to_owned(),
@@ -271,6 +272,7 @@ impl Telling<'_> {
             contrast,
             details,
             depth,
+            parent: self.story.lines.iter().position(is_parent),
             rank,
             is_background,
         }
