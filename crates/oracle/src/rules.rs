@@ -122,6 +122,6 @@ impl Objection {
     }
 
     fn waited(self, run: Comparison<'_>) -> Self {
-        self.line("waited", format!("{} for the application to recover", run.experiment.freeze))
+        self.line("waited", format!("{} of virtual time, but the problem remained", run.experiment.freeze))
     }
 }

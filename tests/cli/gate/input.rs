@@ -86,7 +86,7 @@ fn existing_files_are_replaced_only_with_force() {
     assert_eq!(lab.json("r.json")["exit_code"], 0);
     let foreign = lab.run(&["merge", "scenarios/calm.json"]);
     assert_eq!(foreign.code, 2);
-    assert!(foreign.err.contains("this is not a campaign results file"), "{}", foreign.err);
+    assert!(foreign.err.contains("this is not a valid --results file"), "{}", foreign.err);
 }
 
 #[test]

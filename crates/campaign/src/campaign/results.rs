@@ -362,7 +362,7 @@ impl Results {
     /// The file cannot be read, or is not a campaign results file.
     pub fn load(path: &Path) -> Result<Self, String> {
         let text = std::fs::read_to_string(path).map_err(|error| format!("{}: {error}", path.display()))?;
-        let refuse = |error: String| format!("{}: this is not a campaign results file: {error}", path.display());
+        let refuse = |error: String| format!("{}: this is not a valid --results file: {error}", path.display());
         let value: Value = json::from_str(&text).map_err(|error| refuse(error.to_string()))?;
         if let Some(number) = find_excessive_count(&value) {
             return Err(refuse(format!("{number} is out of range")));

@@ -42,8 +42,8 @@ use crate::report::campaign::text;
 /// The command ends when all calls have been tried, unless --for or --seeds asks for more seeds. If there is no call to
 /// break, the seeds get all the time.
 ///
-/// The exit code is 0 if all holds, 1 if a rule is violated or a test can fail, and 5 if nothing was tested. Warnings,
-/// accepted findings, and tests that only fail with an injected error do not change it.
+/// The exit code is 0 if all holds, 1 if a rule is violated or a test can fail, 3 for a liveness violation, and 5 if
+/// nothing was tested. Warnings, accepted findings, and tests that only fail with an injected error do not change it.
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {
     #[command(flatten)]

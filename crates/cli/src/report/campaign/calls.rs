@@ -179,12 +179,13 @@ pub(super) fn coverage(scenario: &ScenarioResults) -> Option<String> {
     }
     let tried = calls.points.iter().filter(|point| point.attempts.iter().any(|it| it.end != AttemptEnd::NotTried));
     let mut line = format!(
-        "{} of {} tried; ",
+        "{} of {} tried",
         count(if remaining == 0 { points } else { tried.count() as u64 }),
         plural(points, "injection point")
     );
-    line += &plural(excused, "test failure");
-    line += if excused == 1 { " was an expected error" } else { " were expected errors" };
+    if excused > 0 {
+        line += &format!("; ignored {} from injected errors", plural(excused, "test failure"));
+    }
     if inconclusive > 0 {
         line += &format!("; {} of {} gave no verdict", count(inconclusive), plural(attempts, "run"));
     }
