@@ -130,12 +130,11 @@ fn the_repository_installs_one_program() {
         use_program(&folder.path().join(root));
     }
     let users = folder.path().join("users");
-    // Cargo compiles these crates again. The installation has built the default features from the same files, and the
-    // test of packages uses them in a dependency.
+    // Cargo cannot reuse the installation's build for a dependency. A check is enough here, because the installation
+    // has linked the same files, and the test of packages runs `ring`.
     let dependencies = format!("seedstorm = {{ git = {url:?}, default-features = false }}\n{SERDE}");
     write_users(&users, &[("ring", &dependencies)]);
-    cargo(&users, "build");
-    use_ring(&users);
+    cargo(&users, "check");
 }
 
 /// A workspace with these crates and their dependencies. `ring` gets the sources of the example.

@@ -6,15 +6,15 @@
 # The packages go to target/packages by default. All three contain the same statically linked program, built with the
 # profile `dist`. If llvm-profdata is installed, the build uses profile-guided optimisation, which doubles its time.
 # With `--fast`, it uses the profile `release` instead, and no profile-guided optimisation. `--debug` does not optimise
-# at all, which is enough to test the packaging.
+# at all and compresses less, which is enough to test the packaging.
 set -euo pipefail
 
 usage() { echo "usage: tools/package.sh [--no-pgo | --fast | --debug] [DIRECTORY]" >&2 && exit 2; }
-pgo=true profile=dist
+pgo=true profile=dist xz_level=6
 case ${1:-} in
   --no-pgo) pgo=false && shift ;;
   --fast) pgo=false profile=release && shift ;;
-  --debug) pgo=false profile=dev && shift ;;
+  --debug) pgo=false profile=dev xz_level=1 && shift ;;
 esac
 [[ $# -le 1 && ${1:-} != -* ]] || usage
 if [ "$(uname -s)" != Linux ]; then
@@ -98,7 +98,7 @@ Description: deterministic simulation testing for distributed systems
  can be replayed and shrunk.
 END
 # Older versions of dpkg do not read zstd.
-dpkg-deb --root-owner-group -Zxz --build "$work/deb" "$work/out/seedstorm_${version}_$architecture.deb" >/dev/null
+dpkg-deb --root-owner-group -Zxz -z$xz_level --build "$work/deb" "$work/out/seedstorm_${version}_$architecture.deb" >/dev/null
 
 (cd "$work/out" && sha256sum seedstorm* >SHA256SUMS)
 for file in "$work"/out/*; do
