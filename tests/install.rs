@@ -130,8 +130,8 @@ fn the_repository_installs_one_program() {
         use_program(&folder.path().join(root));
     }
     let users = folder.path().join("users");
-    // Cargo cannot reuse the installation's build for a dependency. A check is enough here, because the installation
-    // has linked the same files, and the test of packages runs `ring`.
+    // Cargo cannot reuse the installation's build for a dependency, so this only checks the crate. The test of
+    // packages links and runs `ring`, with the default features.
     let dependencies = format!("seedstorm = {{ git = {url:?}, default-features = false }}\n{SERDE}");
     write_users(&users, &[("ring", &dependencies)]);
     cargo(&users, "check");
