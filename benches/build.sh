@@ -103,7 +103,7 @@ edit() {
 # unit_tests CRATE FILE TESTS: edits a file of a crate, and runs these of its unit tests.
 unit_tests() {
   quietly cargo test --locked --package "seedstorm-$1" --lib "$3"
-  edit "crates/$1/src/$2"
+  edit crates/*/"$1/src/$2"
   seconds cargo test --locked --package "seedstorm-$1" --lib "$3"
 }
 
@@ -176,7 +176,7 @@ measure() {
       local profile=release
       if grep -q '^\[profile\.quick\]' Cargo.toml; then profile=quick; fi
       quietly cargo build --locked --profile $profile
-      edit crates/supervisor/src/calls/paths.rs
+      edit crates/linux/supervisor/src/calls/paths.rs
       seconds cargo run --locked --profile $profile -- run program/redis --seed 1
       ;;
     gates) installed && gates ;;

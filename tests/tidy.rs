@@ -8,28 +8,34 @@ use std::path::{Path, PathBuf};
 const MAP: &str = "docs/src/explanation/map.md";
 
 /// The crates whose behaviour depends on the seed alone.
-const SIMULATED: &[&str] = &["crates/base", "crates/model", "crates/kv", "crates/protocols", "crates/kernel/src/sim"];
+const SIMULATED: &[&str] = &[
+    "crates/simulator/base",
+    "crates/simulator/model",
+    "crates/state_machines/kv",
+    "crates/state_machines/protocols",
+    "crates/simulator/kernel/src/sim",
+];
 
 /// What prepares and reports runs. It may use floating point and `RefCell`; the other bans apply.
 const AROUND_SIMULATION: &[&str] = &[
-    "crates/base/src/atomic_file",
-    "crates/history",
-    "crates/kernel/src/scenario",
-    "crates/kernel/src/runner",
-    "crates/built_in",
-    "crates/campaign/src/recording",
-    "crates/cli/src/report",
+    "crates/simulator/base/src/atomic_file",
+    "crates/simulator/history",
+    "crates/simulator/kernel/src/scenario",
+    "crates/simulator/kernel/src/runner",
+    "crates/state_machines/built_in",
+    "crates/commands/campaign/src/recording",
+    "crates/commands/cli/src/report",
 ];
 
 /// What simulates and steers programs. Only the bans in `CLOCKS_AND_HASH_MAPS` apply.
 const AROUND_PROGRAMS: &[&str] = &[
-    "crates/application",
-    "crates/machine",
-    "crates/oracle",
-    "crates/proxy",
-    "crates/search",
-    "crates/suite",
-    "crates/wire",
+    "crates/applications/application",
+    "crates/linux/machine",
+    "crates/traffic/oracle",
+    "crates/traffic/proxy",
+    "crates/applications/search",
+    "crates/traffic/suite",
+    "crates/traffic/wire",
 ];
 
 const CLOCKS_AND_HASH_MAPS: &[(&str, &str)] = &[
@@ -56,16 +62,16 @@ const OTHER_BANS: &[(&str, &str)] = &[
 
 /// The simulated files that may use floating point: for distributions, and for numbers that are read or printed.
 const FILES_WITH_FLOATS: &[&str] = &[
-    "crates/base/src/distribution.rs",
-    "crates/base/src/json.rs",
-    "crates/base/src/json/source.rs",
-    "crates/base/src/json/strict.rs",
-    "crates/base/src/rng/ratio.rs",
-    "crates/base/src/survival.rs",
-    "crates/base/src/time.rs",
-    "crates/kernel/src/sim/measures/availability.rs",
-    "crates/model/src/fault/draw/swarm.rs",
-    "crates/protocols/src/heartbeat/phi/quantile.rs",
+    "crates/simulator/base/src/distribution.rs",
+    "crates/simulator/base/src/json.rs",
+    "crates/simulator/base/src/json/source.rs",
+    "crates/simulator/base/src/json/strict.rs",
+    "crates/simulator/base/src/rng/ratio.rs",
+    "crates/simulator/base/src/survival.rs",
+    "crates/simulator/base/src/time.rs",
+    "crates/simulator/kernel/src/sim/measures/availability.rs",
+    "crates/simulator/model/src/fault/draw/swarm.rs",
+    "crates/state_machines/protocols/src/heartbeat/phi/quantile.rs",
 ];
 
 const MAX_FILE_LINES: usize = 600;
@@ -76,14 +82,14 @@ const MAX_FUNCTION_LINES: usize = 60;
 const LONG_FUNCTION: &str = "// Long function: ";
 
 struct Source {
-    /// The path below the repository, such as `crates/kernel/src/sim/queue.rs`.
+    /// The path below the repository, such as `crates/simulator/kernel/src/sim/queue.rs`.
     name: String,
     /// The lines, without the unit tests at the end of the file.
     code: Vec<String>,
 }
 
 impl Source {
-    /// The crate, as the map names it, and the first module of the path in it, such as `crates/kernel` and `sim`.
+    /// The crate, as the map names it, and the first module of the path in it, such as `crates/simulator/kernel` and `sim`.
     fn place(&self) -> (&str, &str) {
         let (folder, path) = self.name.split_once("src/").expect("sources are in src");
         let folder = if folder.is_empty() { "src" } else { folder.trim_end_matches('/') };
@@ -188,7 +194,13 @@ impl Map {
     }
 }
 
-/// What a line names of this project, as a crate and a module: `crates/base` and `time` for
+/// The folder of a crate, such as `crates/simulator/base` for `base`.
+fn crate_folder(name: &str) -> Option<String> {
+    let layers = fs::read_dir(root().join("crates")).unwrap().map(|entry| entry.unwrap().file_name());
+    layers.map(|layer| format!("crates/{}/{name}", layer.display())).find(|folder| root().join(folder).is_dir())
+}
+
+/// What a line names of this project, as a crate and a module: `crates/simulator/base` and `time` for
 /// `seedstorm_base::time::Span`.
 fn imports(folder: &str, line: &str) -> Vec<(String, String)> {
     let mut all = Vec::new();
@@ -196,8 +208,8 @@ fn imports(folder: &str, line: &str) -> Vec<(String, String)> {
         let word = |text: &str| text.rsplit(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap_or("").to_owned();
         let theirs = match word(&line[..start]).as_str() {
             "crate" => folder.to_owned(),
-            name => match name.strip_prefix("seedstorm_").filter(|name| root().join("crates").join(name).is_dir()) {
-                Some(name) => format!("crates/{name}"),
+            name => match name.strip_prefix("seedstorm_").and_then(crate_folder) {
+                Some(folder) => folder,
                 None => continue,
             },
         };
@@ -266,22 +278,25 @@ fn the_map_names_what_is_there() {
 #[test]
 fn an_import_is_recognised_in_each_form() {
     let found = |line: &str| {
-        let all = imports("crates/kernel", line).into_iter();
+        let all = imports("crates/simulator/kernel", line).into_iter();
         all.map(|(folder, module)| format!("{folder} {module}")).collect::<Vec<_>>().join(", ")
     };
-    assert_eq!(found("use crate::sim::{Sim, Tracer};"), "crates/kernel sim");
-    assert_eq!(found("use seedstorm_model::{fault, process::Io};"), "crates/model fault, crates/model process");
+    assert_eq!(found("use crate::sim::{Sim, Tracer};"), "crates/simulator/kernel sim");
+    assert_eq!(
+        found("use seedstorm_model::{fault, process::Io};"),
+        "crates/simulator/model fault, crates/simulator/model process"
+    );
     assert_eq!(
         found("let x: seedstorm_base::time::Span = crate::runner::f();"),
-        "crates/base time, crates/kernel runner"
+        "crates/simulator/base time, crates/simulator/kernel runner"
     );
     let map = Map::read();
     let objects = |own, theirs| map.objection(own, theirs).is_some();
-    assert!(!objects(("crates/kernel", "runner"), ("crates/kernel", "sim")));
-    assert!(objects(("crates/kernel", "sim"), ("crates/kernel", "runner")));
-    assert!(objects(("crates/kernel", "sim"), ("crates/protocols", "raft")));
-    assert!(objects(("crates/protocols", "raft"), ("crates/model", "fault")));
-    assert!(!objects(("crates/protocols", "raft"), ("crates/model", "process")));
+    assert!(!objects(("crates/simulator/kernel", "runner"), ("crates/simulator/kernel", "sim")));
+    assert!(objects(("crates/simulator/kernel", "sim"), ("crates/simulator/kernel", "runner")));
+    assert!(objects(("crates/simulator/kernel", "sim"), ("crates/state_machines/protocols", "raft")));
+    assert!(objects(("crates/state_machines/protocols", "raft"), ("crates/simulator/model", "fault")));
+    assert!(!objects(("crates/state_machines/protocols", "raft"), ("crates/simulator/model", "process")));
 }
 
 #[test]

@@ -19,10 +19,10 @@ use campaign::{Campaign, Verdict, protocols_of, scenarios};
 use tree::Mutant;
 
 /// Where the protocols are.
-const PROTOCOLS: &str = "crates/protocols/src";
+const PROTOCOLS: &str = "crates/state_machines/protocols/src";
 
 /// Where their state machine and client sessions are.
-const KV: &str = "crates/kv/src";
+const KV: &str = "crates/state_machines/kv/src";
 
 /// Files and directories of [`PROTOCOLS`] and [`KV`] that judge or set up runs, or only hold data.
 const SKIPPED: &[&str] = &[
