@@ -6,7 +6,7 @@ use seedstorm::cli::Exit;
 use super::{Run, WITHOUT_LIBC, application, application_of, build, store};
 use crate::project::{Project, effective_faults, number, text};
 
-/// The value of `ENGINE` in `crates/applications/program/src/environment.rs` for which `DIGESTS` holds.
+/// The value of `ENGINE` in `crates/applications/program/src/context/environment.rs` for which `DIGESTS` holds.
 const PINNED_ENGINE: u64 = 7;
 const DIGESTS: &str = "
 pinned.yaml adaec2df2125e83197ccea77d68b2cf3
@@ -41,7 +41,7 @@ fn digests_change_only_with_the_engine() {
     assert!(
         digests == DIGESTS,
         "Programs run differently, but ENGINE is still {engine}. A refactoring must not change any run. If the change is \
-         intended, raise ENGINE in crates/applications/program/src/environment.rs, name the change in CHANGELOG.md, and run this test \
+         intended, raise ENGINE in crates/applications/program/src/context/environment.rs, name the change in CHANGELOG.md, and run this test \
          again. If you changed only the test's programs or Compose files, update DIGESTS in {here}.\n\
          Pinned:{DIGESTS}Now:{digests}"
     );

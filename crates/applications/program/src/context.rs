@@ -3,6 +3,18 @@
 //! The scheduler creates nodes through [`Process::boot`](seedstorm_model::process::Process::boot), which has no
 //! parameter for this, so a scoped thread-local carries the context. Services on tokio start programs without one.
 
+pub(crate) mod boot_events;
+pub(crate) mod causality;
+pub(crate) mod delays;
+pub(crate) mod environment;
+pub(crate) mod full_disks;
+pub(crate) mod loopback;
+pub(crate) mod loops;
+pub(crate) mod obstacles;
+pub(crate) mod restarts;
+pub(crate) mod slowdowns;
+pub(crate) mod unsupported;
+
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,13 +24,13 @@ use seedstorm_model::process::capture::NodeEvent;
 use seedstorm_search::route::Recorder;
 use seedstorm_supervisor::UsedFile;
 
-use crate::causality::Causality;
-use crate::delays::Delays;
-use crate::full_disks::FullDisk;
-use crate::loopback::LoopbackTraffic;
-use crate::loops::Loops;
-use crate::obstacles::Obstacles;
-use crate::restarts::{Schedule, Starts};
+use crate::context::causality::Causality;
+use crate::context::delays::Delays;
+use crate::context::full_disks::FullDisk;
+use crate::context::loopback::LoopbackTraffic;
+use crate::context::loops::Loops;
+use crate::context::obstacles::Obstacles;
+use crate::context::restarts::{Schedule, Starts};
 
 scoped_tls::scoped_thread_local!(static CURRENT: RefCell<RunContext>);
 

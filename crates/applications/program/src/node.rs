@@ -1,5 +1,10 @@
 //! A node: a machine whose programs run, or clients.
 
+pub(crate) mod boot_cache;
+pub(crate) mod client_programs;
+pub(crate) mod server;
+pub(crate) mod talker;
+
 use std::cell::RefCell;
 use std::fmt::{self, Debug};
 use std::rc::Rc;
@@ -27,20 +32,20 @@ use seedstorm_model::protocol::ParamError;
 use seedstorm_operations::{Judged, Judgement};
 use seedstorm_supervisor::Machine;
 
-use crate::boot_cache::{CachedServer, Cause, Host};
-use crate::client::{ClientConfig, Clients};
-use crate::client_programs::ClientPrograms;
-use crate::cluster::Cluster;
+use crate::clients::client::{ClientConfig, Clients};
+use crate::clients::records::{Record, Records};
 use crate::context::RunContext;
-use crate::fact::NodeFact;
-use crate::placeholders::Placement;
-use crate::program::JudgedExits;
-use crate::programs;
-use crate::records::{Record, Records};
-use crate::server::{BootParams, Server, TurnContext};
-use crate::talker::Talker;
-use crate::volumes::Volumes;
+use crate::facts::fact::NodeFact;
+use crate::launch::cluster::Cluster;
+use crate::launch::placeholders::Placement;
+use crate::launch::program::JudgedExits;
+use crate::launch::programs;
+use crate::node::boot_cache::{CachedServer, Cause, Host};
+use crate::node::client_programs::ClientPrograms;
+use crate::node::server::{BootParams, Server, TurnContext};
+use crate::node::talker::Talker;
 use crate::world::NodeWorld;
+use crate::world::volumes::Volumes;
 
 /// The configuration of a node.
 #[derive(Clone, Debug)]

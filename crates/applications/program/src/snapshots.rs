@@ -3,6 +3,11 @@
 //! Each thread has its own store, because only the thread that traces a process can restore it. When a limit is
 //! exceeded, the entries that were not used for the longest time are removed.
 
+pub(crate) mod loading;
+pub(crate) mod recorded_writes;
+pub(crate) mod start;
+pub(crate) mod warm_start;
+
 use std::any::Any;
 use std::cell::RefCell;
 use std::mem::discriminant;

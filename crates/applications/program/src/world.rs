@@ -1,10 +1,17 @@
 //! The state of a node as its programs see it, and how a turn of the node begins and ends.
 
+pub(crate) mod commands;
+pub(crate) mod confined;
+pub(crate) mod draws;
+pub(crate) mod kernel_settings;
+pub(crate) mod local;
 mod observer;
 mod provided_files;
 mod recording;
 mod resources;
 mod runners;
+pub(crate) mod status;
+pub(crate) mod volumes;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,12 +28,12 @@ use seedstorm_model::process::capture::NodeEvent;
 use seedstorm_model::process::os::Conditions;
 use seedstorm_supervisor::{Command, Draw, Limits, Observer};
 
-use crate::boot_events;
 use crate::context::Unsupported;
-use crate::draws::Draws;
-use crate::full_disks::FullDisk;
-use crate::log::Log;
-use crate::volumes::{BoundSockets, Replica};
+use crate::context::boot_events;
+use crate::context::full_disks::FullDisk;
+use crate::facts::log::Log;
+use crate::world::draws::Draws;
+use crate::world::volumes::{BoundSockets, Replica};
 pub(crate) use observer::excerpt;
 pub use observer::{POINT_PREFIX, REPORT_PREFIX};
 use recording::Recording;

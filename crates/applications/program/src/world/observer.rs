@@ -11,11 +11,12 @@ use seedstorm_supervisor::{Inferior, Observer};
 
 use super::NodeWorld;
 use super::recording::{Step, USES_DATA};
-use crate::boot_events;
+use crate::context::boot_events;
+use crate::context::full_disks::FullDisk;
+use crate::context::unsupported;
 use crate::context::{RecordedCall, RunContext};
-use crate::full_disks::FullDisk;
-use crate::log::Source;
-use crate::{crashes, unsupported};
+use crate::facts::crashes;
+use crate::facts::log::Source;
 
 /// With these bytes begins what a program prints for the simulation, in one system call.
 pub const REPORT_PREFIX: &[u8] = b"\0seedstorm ";

@@ -8,7 +8,7 @@ use seedstorm_model::process::site::Site;
 use seedstorm_supervisor::{Observer, World};
 
 use super::NodeWorld;
-use crate::log::Log;
+use crate::facts::log::Log;
 
 pub(crate) const USES_DATA: &str = "accesses its data at a point that cannot be predicted";
 

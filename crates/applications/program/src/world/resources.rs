@@ -13,7 +13,7 @@ use seedstorm_supervisor::{
 
 use super::NodeWorld;
 use super::recording::Step;
-use crate::log::Source;
+use crate::facts::log::Source;
 
 impl NodeWorld {
     /// Frees the deleted files that killed programs still had open. No program is running.

@@ -5,7 +5,7 @@ use seedstorm_suite::hooks::HookReport;
 use seedstorm_suite::{Reader, TestProgress};
 
 use super::NodeWorld;
-use crate::fact::NodeFact;
+use crate::facts::fact::NodeFact;
 
 /// How far the runner of a suite has got.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]

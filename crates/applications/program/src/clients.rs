@@ -1,0 +1,4 @@
+//! The built-in clients, which speak the protocols of servers, and the counts of their requests.
+
+pub(crate) mod client;
+pub(crate) mod records;

@@ -1,0 +1,157 @@
+//! Raft's invariants, as far as the facts `elected`, `term` and `entry` show them. Each group of nodes is a cluster of
+//! its own.
+
+use std::collections::BTreeMap;
+
+use seedstorm_kernel::runner::give_up;
+use seedstorm_kernel::scenario::ScenarioError;
+use seedstorm_model::property::{
+    ClusterLayout, Evaluation, EventContext, Evidence, NodeId, Property, Time, WorldEvent,
+};
+
+use crate::facts::declared_facts::values_of;
+use crate::facts::fact::{Fact, NodeFact, RESTARTED};
+use crate::node::{Config, Node};
+
+const ELECTED: &str = "elected";
+const TERM: &str = "term";
+const ENTRY: &str = "entry";
+
+/// A term or an index, in decimal or behind `0x`.
+fn number(text: &str) -> Option<u64> {
+    text.strip_prefix("0x").map_or_else(|| text.parse(), |digits| u64::from_str_radix(digits, 16)).ok()
+}
+
+/// The number with which a fact of this name begins. Any other value ends the run, which would check nothing.
+fn number_of(fact: &Fact, name: &str) -> Option<u64> {
+    let first = fact.values.first().filter(|_| fact.name == name)?;
+    Some(number(first).unwrap_or_else(|| {
+        let why = format!(
+            "an invariant reads the first value of the fact {name} as a number, but {first:?} is not a number; make \
+             the pattern capture digits, or give the fact another name"
+        );
+        give_up(ScenarioError::new("params", why))
+    }))
+}
+
+/// `elected(term)`: a node has become leader.
+#[derive(Clone)]
+pub(crate) struct ElectionSafety {
+    layout: ClusterLayout,
+    /// By group and term.
+    leaders: BTreeMap<(usize, u64), NodeId>,
+}
+
+impl Property<Node> for ElectionSafety {
+    const NAME: &'static str = "election_safety";
+    const ABOUT: &'static str = "at most one node reports the fact `elected` for each term";
+    const NEEDS_FACT: &'static str = ELECTED;
+
+    fn applies(config: &Config) -> bool {
+        values_of(&config.settings, ELECTED) >= 1
+    }
+
+    fn new(_: &Config, layout: &ClusterLayout) -> Self {
+        Self { layout: layout.clone(), leaders: BTreeMap::new() }
+    }
+
+    fn on_fact(&mut self, at: EventContext, fact: &NodeFact) -> Evaluation {
+        let NodeFact::Reported(fact) = fact else { return Evaluation::Skip };
+        let Some(term) = number_of(fact, ELECTED) else { return Evaluation::Skip };
+        let first = *self.leaders.entry((self.layout.group_of(at.node), term)).or_insert(at.node);
+        if first == at.node {
+            return Evaluation::Held;
+        }
+        Evidence::new("two leaders in one term").node(first).node(at.node).value("term", term).into()
+    }
+}
+
+/// `term(term)`: a node is in a term. Programs say so before they store it, so a restart may take it back; but not one
+/// in which the node was elected, unless it has no peers to ask.
+#[derive(Clone)]
+pub(crate) struct MonotoneTerms(Vec<Terms>);
+
+#[derive(Clone, Copy, Default)]
+struct Terms {
+    latest: u64,
+    stored: u64,
+    has_peers: bool,
+}
+
+impl Property<Node> for MonotoneTerms {
+    const NAME: &'static str = "monotone_terms";
+    const ABOUT: &'static str = "a node's fact `term` never decreases, except that a restart may take it back as far \
+                                 as the node's last election";
+    const NEEDS_FACT: &'static str = TERM;
+
+    fn applies(config: &Config) -> bool {
+        values_of(&config.settings, TERM) >= 1
+    }
+
+    fn new(_: &Config, layout: &ClusterLayout) -> Self {
+        let has_peers = |node| layout.groups()[layout.group_of(node)].members.len() > 1;
+        Self(layout.nodes().map(|node| Terms { has_peers: has_peers(node), ..Terms::default() }).collect())
+    }
+
+    fn on_fact(&mut self, at: EventContext, fact: &NodeFact) -> Evaluation {
+        let NodeFact::Reported(fact) = fact else { return Evaluation::Skip };
+        let known = &mut self.0[at.node.index()];
+        known.stored = number_of(fact, ELECTED).filter(|_| known.has_peers).unwrap_or(known.stored);
+        if fact.name == RESTARTED {
+            known.latest = known.stored;
+        }
+        let Some(term) = number_of(fact, TERM) else { return Evaluation::Skip };
+        match std::mem::replace(&mut known.latest, term) {
+            before if before <= term => Evaluation::Held,
+            before => Evidence::new("a term went back").node(at.node).value("from", before).value("to", term).into(),
+        }
+    }
+
+    fn on_world_event(&mut self, _: Time, event: &WorldEvent) -> Evaluation {
+        match *event {
+            WorldEvent::Crash { node, lost_disk: true } => self.0[node.index()].stored = 0,
+            WorldEvent::Boot { node, .. } => self.0[node.index()].latest = self.0[node.index()].stored,
+            _ => {}
+        }
+        Evaluation::Skip
+    }
+}
+
+/// `entry(index, content…)`: a node has a committed entry.
+#[derive(Clone)]
+pub(crate) struct LogMatching {
+    layout: ClusterLayout,
+    /// By group and index: who has reported it first, and its content.
+    entries: BTreeMap<(usize, u64), (NodeId, Vec<String>)>,
+}
+
+impl Property<Node> for LogMatching {
+    const NAME: &'static str = "log_matching";
+    const ABOUT: &'static str = "all `entry` facts with the same index have the same content";
+    const NEEDS_FACT: &'static str = ENTRY;
+
+    fn applies(config: &Config) -> bool {
+        values_of(&config.settings, ENTRY) >= 2
+    }
+
+    fn new(_: &Config, layout: &ClusterLayout) -> Self {
+        Self { layout: layout.clone(), entries: BTreeMap::new() }
+    }
+
+    fn on_fact(&mut self, at: EventContext, fact: &NodeFact) -> Evaluation {
+        let NodeFact::Reported(fact) = fact else { return Evaluation::Skip };
+        let Some(index) = number_of(fact, ENTRY) else { return Evaluation::Skip };
+        let (place, content) = ((self.layout.group_of(at.node), index), &fact.values[1..]);
+        match self.entries.get(&place) {
+            None => {
+                self.entries.insert(place, (at.node, content.to_vec()));
+                Evaluation::Skip
+            }
+            Some((_, known)) if known == content => Evaluation::Held,
+            Some((first, known)) => {
+                let evidence = Evidence::new("two logs differ at the same index").node(*first).node(at.node);
+                evidence.value("index", index).value("first", known).value("then", content).into()
+            }
+        }
+    }
+}

@@ -1,0 +1,230 @@
+//! Connects the [`Lifecycle`] of an application to the scheduler and to the machines.
+
+use std::cell::RefCell;
+use std::rc::Rc;
+
+use seedstorm_application::event::Event;
+use seedstorm_application::lifecycle::{Lifecycle, Purpose, RECOVERY};
+use seedstorm_base::ids::NodeId;
+use seedstorm_base::time::{Span, Time};
+use seedstorm_history::operations::History;
+use seedstorm_kernel::runner::give_up;
+use seedstorm_kernel::scenario::ScenarioError;
+use seedstorm_kv::kv::{Op, Reply};
+use seedstorm_machine::net::Segment;
+use seedstorm_model::fault::{FaultEntry, FaultKind, FaultPlan};
+use seedstorm_model::orchestrator::{Action, Conclusion, Intervention, Orchestrator, Transit, TriggerSource};
+use seedstorm_model::process::Process;
+use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Property, WorldEvent};
+
+use crate::context::RunContext;
+use crate::facts::fact::NodeFact;
+use crate::launch::cluster::Cluster;
+use crate::node::{Config, Node};
+use crate::world::volumes::{Volumes, first_content};
+
+/// The orchestrator of programs. It also holds their shared volumes, which outlive any machine.
+#[derive(Clone)]
+pub(crate) struct ProgramOrchestrator {
+    pub(crate) lifecycle: Lifecycle,
+    kill_within: Option<Span>,
+    nodes: u32,
+    has_loopback_faults: bool,
+    pub(crate) volumes: Rc<RefCell<Volumes>>,
+}
+
+impl ProgramOrchestrator {
+    pub(crate) fn new(cluster: &Cluster, plan: &FaultPlan) -> Self {
+        let volumes = first_content(&cluster.volume_origins);
+        let volumes = volumes.unwrap_or_else(|why| give_up(ScenarioError::new("params", why)));
+        RunContext::with(|context| context.loops.are_reported = true);
+        let setting = (Rc::clone(&cluster.application), cluster.hosts.clone());
+        RunContext::with(|context| context.obstacles.setting = Some(setting));
+        let mut volumes = Volumes::new(volumes);
+        volumes.sockets.remembers_ports = cluster.application.shared_settings().measure.is_some();
+        let purpose = RunContext::with(|context| context.purpose);
+        Self {
+            lifecycle: Lifecycle::new(Rc::clone(&cluster.application), plan, purpose),
+            nodes: cluster.application.layout.len(),
+            kill_within: cluster.application.shared_settings().kill_within,
+            has_loopback_faults: plan.timeline.iter().any(|entry| entry.kind.is_on_loopback()),
+            volumes: Rc::new(RefCell::new(volumes)),
+        }
+    }
+
+    /// Tells the machines when the services are ready, and ends a trial run that is not meant to run the tests.
+    fn follow_boot(&self, actions: &mut Vec<Action>) {
+        let has_booted = self.lifecycle.has_booted();
+        let had_booted = RunContext::with(|context| std::mem::replace(&mut context.has_booted, has_booted));
+        if !RunContext::with(|context| context.stops_before_tests) {
+            return;
+        }
+        if self.lifecycle.may_begin_tests() {
+            self.report_trial();
+            give_up(ScenarioError::new("", "this trial run ends before the tests"));
+        }
+        if has_booted && !had_booted {
+            // A machine takes its snapshot in its next turn, which an idle one would not have.
+            actions.extend((0..self.nodes).map(|node| Action::Instruct(NodeId(node))));
+        }
+    }
+
+    fn report_trial(&self) {
+        RunContext::with(|context| {
+            if context.purpose == Purpose::Trial {
+                context.trial = self.lifecycle.trial_report();
+                context.trial.traffic.loopback_times.clone_from(&context.loopback.times);
+                context.trial.delay_points.clone_from(&context.delays.points);
+            }
+        });
+    }
+}
+
+impl Orchestrator<Node> for ProgramOrchestrator {
+    fn on_fact(&mut self, at: EventContext, fact: &NodeFact) -> bool {
+        let NodeFact::Event(event) = fact else { return false };
+        self.lifecycle.on_event(at.now, at.node, event);
+        if matches!(event, Event::SuiteReady(_)) && self.lifecycle.trial_report().suite_starts_at.is_some() {
+            RunContext::with(|context| {
+                context.delays.points.clear();
+                context.loopback.times.clear();
+            });
+        }
+        true
+    }
+
+    fn on_world_event(&mut self, now: Time, event: &WorldEvent) {
+        if let WorldEvent::Crash { node, .. } | WorldEvent::Refused { node } | WorldEvent::Retire { node } = *event {
+            self.volumes.borrow_mut().detach(node);
+            RunContext::with(|context| context.loops.suspects.remove(&node));
+        }
+        self.lifecycle.on_world_event(now, event);
+    }
+
+    fn on_packet(&mut self, now: Time, transit: &Transit) {
+        self.lifecycle.on_packet(now, transit);
+    }
+
+    fn intercept(&mut self, now: Time, nodes: [NodeId; 2], segment: &Segment) -> bool {
+        self.lifecycle.intercept(now, nodes, segment)
+    }
+
+    fn on_message(&mut self, at: Time, nodes: [NodeId; 2], is_departure: bool, segment: &Segment) {
+        self.lifecycle.measure(at, nodes, is_departure, segment);
+    }
+
+    fn hides(&self, segment: &Segment) -> bool {
+        self.lifecycle.hides(segment)
+    }
+
+    fn take_interventions(&mut self) -> Vec<Intervention<Segment>> {
+        let interventions = self.lifecycle.take_interventions();
+        for intervention in &interventions {
+            if let Intervention::Deliver { msg, .. } = intervention {
+                RunContext::with(|context| context.causality.exempt(msg));
+            }
+        }
+        interventions
+    }
+
+    fn add_fault(&mut self, index: u32, entry: &FaultEntry) {
+        self.lifecycle.add_fault(index, entry);
+    }
+
+    fn test_reaches(&self, mark: Time, now: Time) -> Option<Time> {
+        self.lifecycle.test_reaches(mark, now)
+    }
+
+    fn is_test_waiting(&self) -> bool {
+        self.lifecycle.is_test_waiting()
+    }
+
+    fn kill_within(&self) -> Option<Span> {
+        self.kill_within
+    }
+
+    fn on_cut_short(&mut self, id: &str, lasted: Span, planned: Span) {
+        self.lifecycle.on_cut_short(id, lasted, planned);
+    }
+
+    fn on_fault(&mut self, now: Time, kind: FaultKind, lasts: Option<Span>) {
+        self.lifecycle.on_fault(now, kind, lasts);
+    }
+
+    fn due(&self) -> Option<Time> {
+        self.lifecycle.due()
+    }
+
+    fn act(&mut self, now: Time) -> Vec<Action> {
+        for node in std::mem::take(&mut self.volumes.borrow_mut().due) {
+            self.lifecycle.wake_machine(node);
+        }
+        let mut actions = self.lifecycle.act(now).unwrap_or_else(|mistake| {
+            self.report_trial();
+            give_up(mistake)
+        });
+        self.follow_boot(&mut actions);
+        RunContext::with(|context| {
+            if context.purpose == Purpose::Trial {
+                context.loopback.recorded_nodes = self.lifecycle.testing_nodes();
+            }
+            context.delays.counts_points = context.purpose == Purpose::Trial && self.lifecycle.is_testing();
+        });
+        if actions.iter().any(|action| matches!(action, Action::Heal | Action::HealAfterActiveFaults)) {
+            RunContext::with(|context| context.quiet_from = Some(now));
+        }
+        actions
+    }
+
+    fn instruct(&mut self, node: NodeId, state: &mut Node) {
+        self.lifecycle.on_output(node, || state.last_error());
+        state.orders.extend(self.lifecycle.take_orders(node));
+        state.volumes = Rc::clone(&self.volumes);
+    }
+
+    fn holds_faults_back(&self, now: Time) -> Option<&'static str> {
+        self.lifecycle.holds_faults_back(now)
+    }
+
+    fn is_busy(&self) -> bool {
+        self.lifecycle.is_busy() || RunContext::with(|context| !context.loops.suspects.is_empty())
+    }
+
+    fn triggers(&mut self) -> Option<&mut dyn TriggerSource> {
+        self.lifecycle.triggers()
+    }
+
+    fn as_any(&mut self) -> Option<&mut dyn std::any::Any> {
+        Some(self)
+    }
+
+    fn conclusion(&self) -> Conclusion {
+        self.report_trial();
+        let mut conclusion = self.lifecycle.conclusion();
+        conclusion.is_unconnected &= !RunContext::with(|context| {
+            context.has_volume_traffic || self.has_loopback_faults && context.loopback.exists
+        });
+        conclusion
+    }
+}
+
+/// The lifecycle checks that services recover. This property only counts the runs in which they did.
+#[derive(Clone)]
+pub(crate) struct Recovery;
+
+impl Property<Node> for Recovery {
+    const NAME: &'static str = RECOVERY;
+    const ABOUT: &'static str = "after the faults have stopped, every service stays up and passes its health check";
+
+    fn applies(config: &Config) -> bool {
+        config.cluster().application.has_healthchecks()
+    }
+
+    fn new(_: &Config, _: &ClusterLayout) -> Self {
+        Self
+    }
+
+    fn on_history(&mut self, now: Time, _: &History<Op, Reply>) -> (Time, Evaluation) {
+        (now, Evaluation::Held)
+    }
+}

@@ -1,0 +1,208 @@
+//! Clusters of programs as a protocol of seedstorm.
+
+use std::rc::Rc;
+
+use seedstorm_application::settings::{ClientKind, Settings};
+use seedstorm_application::spec::{Application, CLIENT_GROUP, GROUPS, Naming, PROTOCOL, Role, SERVER_GROUP, StartUp};
+use seedstorm_base::ids::{NodeId, NodeSet};
+use seedstorm_base::rng::RandomSource;
+use seedstorm_base::time::Span;
+use seedstorm_kernel::runner::{ProtocolRunner, Runner};
+use seedstorm_kernel::scenario::Scenario;
+use seedstorm_machine::hosts::{Hosts, is_host_name};
+use seedstorm_machine::net::Segment;
+use seedstorm_model::fault::FaultPlan;
+use seedstorm_model::orchestrator::Orchestrator;
+use seedstorm_model::process::{ClusterLayout, Group, Voters};
+use seedstorm_model::property::ClusterView;
+use seedstorm_model::protocol::{HealedTiming, OwnFact, ParamError, Protocol, Setup};
+use seedstorm_operations::{Judgement, Linearizable, Params, Requests, ValidHistory};
+
+use crate::engine::check::{ElectionSafety, LogMatching, MonotoneTerms};
+use crate::engine::live;
+use crate::engine::orchestrator::{ProgramOrchestrator, Recovery};
+use crate::engine::runner::{ProgramRunner, all_settings};
+use crate::engine::served::AllServersServe;
+use crate::facts::declared_facts;
+use crate::launch::cluster::Cluster;
+use crate::launch::placeholders::Placement;
+use crate::launch::program::Program;
+use crate::launch::programs;
+use crate::node::{Config, Node};
+use crate::world::confined::run_confined;
+
+/// Unmodified binaries, for seedstorm's commands.
+///
+/// It is a `static`, so that its scheduler is compiled in this crate and not in each program that uses it.
+pub static RUNNER: &dyn Runner =
+    &ProgramRunner::new(ProtocolRunner::<AnyProgram>::NEW, programs).of_applications(live::start::<AnyProgram>);
+
+/// Clusters of any program.
+struct AnyProgram;
+
+impl Protocol for AnyProgram {
+    type Node = Node;
+    type Checks = (ElectionSafety, MonotoneTerms, LogMatching, Linearizable, ValidHistory, AllServersServe, Recovery);
+    type Workload = Requests;
+    type Params = Settings;
+
+    const NAME: &'static str = PROTOCOL;
+    const ABOUT: &'static str = "Unmodified Linux binaries, such as Redis or etcd";
+    const GROUPS: &'static [&'static str] = GROUPS;
+    const MESSAGES: &'static [&'static str] = Segment::KINDS;
+    const CLIENTS_ARE_NODES: bool = true;
+    const HAS_REQUEST_FAULTS: bool = true;
+    /// Clients go by their own, and the others concern the whole application.
+    const SHARED_PARAMS: &'static [&'static str] = &[
+        "client",
+        "sql",
+        "port",
+        "plain_reads",
+        "servers",
+        "containers",
+        "fault_level",
+        "quiet_after",
+        "traffic",
+        "kill_within",
+        "start_date",
+        "suite",
+        "only_test",
+        "run_tests",
+        "stepping",
+        "measure",
+    ];
+
+    #[cfg(feature = "schema")]
+    fn schemas() -> seedstorm_model::protocol::Schemas {
+        seedstorm_model::protocol::Schemas::of::<Settings, Params>()
+    }
+
+    fn own_facts(config: &Config) -> Vec<OwnFact> {
+        declared_facts::kinds(&config.settings)
+    }
+
+    fn voters(_: &Node) -> Option<Voters> {
+        None
+    }
+
+    fn config(setup: &Setup<'_, Settings>) -> Result<Config, ParamError> {
+        let (settings, layout) = (setup.params.clone().with_bug(setup.bug), setup.layout.clone());
+        check_groups(&settings, &layout)?;
+        if settings.plain_reads && !matches!(settings.client, ClientKind::Zookeeper | ClientKind::Nats) {
+            let message = "this applies only to the zookeeper and nats clients; remove this setting";
+            return Err(ParamError::new("plain_reads", message));
+        }
+        if !(1..=64).contains(&settings.processors) {
+            return Err(ParamError::new("processors", "a machine has from 1 to 64 processors"));
+        }
+        Hosts::check_names(&settings.names)?;
+        if settings.naming(&layout) == Naming::Cluster && !settings.lacks_image() {
+            for server in settings.server_nodes(&layout) {
+                programs::of_server(&settings, &Placement::first(server, &layout))?;
+            }
+        }
+        Ok(Config { cluster: None, settings: Rc::new(settings), layout, judgement: Judgement::default() })
+    }
+
+    fn link_configs(all: &mut [&mut Config], place_of: &dyn Fn(NodeId) -> usize) -> Result<(), ParamError> {
+        let Config { layout, settings: shared, .. } = &*all[0];
+        let of_nodes = layout.nodes().map(|node| Rc::clone(&all[place_of(node)].settings)).collect();
+        let cluster = Rc::new(Cluster::new(Application::new(layout, of_nodes)?, &shared.names)?);
+        // The shared settings of containers need not be a program by themselves, so `config` has not checked them.
+        if cluster.application.naming == Naming::Containers {
+            for service in &cluster.application.services {
+                if service.role != Role::Clients && !service.settings.lacks_image() {
+                    let program = programs::of_server(&service.settings, &Placement::first(service.node, layout));
+                    program.map_err(|error| service.error(&error.field, error.message))?;
+                }
+            }
+        }
+        for config in all {
+            config.cluster = Some(Rc::clone(&cluster));
+        }
+        Ok(())
+    }
+
+    fn orchestrator(config: &Config, plan: &FaultPlan) -> Option<Box<dyn Orchestrator<Node>>> {
+        Some(Box::new(ProgramOrchestrator::new(config.cluster(), plan)))
+    }
+
+    fn adopt_workload(config: &mut Config, workload: &Params) -> Result<(), ParamError> {
+        config.judgement = Judgement::with_confinement(workload, Some(run_confined))?;
+        if !config.settings.has_clients(&config.layout) {
+            config.judgement = Judgement::without_clients();
+            let message = r#"clients need a node of their own; add "client": 1 under "nodes""#;
+            return if workload.clients == 0 { Ok(()) } else { Err(ParamError::new("clients", message)) };
+        }
+        if config.judgement.has_own_operations() && !matches!(config.settings.client, ClientKind::Program(_)) {
+            let message = r#"custom operations need your own client: write "client": { "program": "…" } under params"#;
+            return Err(ParamError::new("operations", message));
+        }
+        Ok(())
+    }
+
+    /// The clients, and a majority of each other group. An application is never cut apart.
+    fn core(
+        config: &Config,
+        _: ClusterView<'_, Node>,
+        candidates: &NodeSet,
+        _: &mut dyn RandomSource,
+    ) -> Option<NodeSet> {
+        let has_majority = |group: &Group| {
+            let healed = candidates.iter().filter(|node| group.members.contains(&node.0)).count();
+            group.members.is_empty() || healed * 2 > group.members.len()
+        };
+        let layout = &config.layout;
+        let clients = &layout.groups()[CLIENT_GROUP].members;
+        let has_client = clients.is_empty() || candidates.iter().any(|node| clients.contains(&node.0));
+        let is_orchestrated = config.cluster().application.start_up == StartUp::Orchestrated;
+        (is_orchestrated || (has_client && layout.groups()[SERVER_GROUP..].iter().all(has_majority)))
+            .then(|| candidates.clone())
+    }
+
+    fn bound(_: &Config, healed: &HealedTiming) -> Span {
+        seedstorm_search::branch::recovery_bound(healed.run_for)
+    }
+}
+
+fn check_groups(settings: &Settings, layout: &ClusterLayout) -> Result<(), ParamError> {
+    let has_containers = settings.naming(layout) == Naming::Containers;
+    let is_numbered = |name: &str| name.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'-' || byte == b'_');
+    let is_valid = |name: &str| is_host_name(name) && (has_containers || is_numbered(name));
+    if let Some(Group { name, .. }) = layout.groups().iter().find(|group| !is_valid(&group.name)) {
+        let allowed =
+            if has_containers { "a letter, and otherwise letters, digits, - and _" } else { "letters a to z, - and _" };
+        return Err(ParamError::new(
+            "",
+            format!("the group name {name:?} is used in host names, so it must have {allowed} only"),
+        ));
+    }
+    if !settings.has_clients(layout) {
+        return Ok(());
+    }
+    if settings.server_nodes(layout).is_empty() {
+        return Err(match &settings.servers {
+            Some(name) => {
+                ParamError::new("servers", format!("there is no group {name:?} for clients to send requests to"))
+            }
+            None => ParamError::new("", "clients need servers, such as { \"client\": 1, \"server\": 3 }"),
+        });
+    }
+    if programs::of_clients(settings, &Placement::first(NodeId(0), layout))?.is_none() && settings.port == 0 {
+        return Err(ParamError::new("port", "set the port that clients connect to, such as 6379"));
+    }
+    Ok(())
+}
+
+/// The programs of the first server and of the clients, also under the settings of single nodes and of upgrades.
+fn programs(scenario: &Scenario) -> Vec<Program> {
+    let Ok(layout) = scenario.nodes.layout(AnyProgram::GROUPS) else { return Vec::new() };
+    let programs = |settings: Settings| {
+        let node = settings.server_nodes(&layout).first().copied().unwrap_or_default();
+        let of_server = programs::of_server(&settings, &Placement::first(node, &layout)).ok();
+        of_server
+            .into_iter()
+            .chain(programs::of_clients(&settings, &Placement::first(NodeId(0), &layout)).ok().flatten())
+    };
+    all_settings(scenario).flat_map(programs).collect()
+}

@@ -1,0 +1,353 @@
+//! Runs a protocol whose nodes are programs.
+
+use std::cell::{Cell, OnceCell};
+use std::collections::BTreeSet;
+
+use seedstorm_application::fault_times::FaultTimes;
+use seedstorm_application::presets::{apply_grace_periods, is_exposed};
+use seedstorm_application::spec::{Application, StartUp};
+use seedstorm_base::ids::NodeNames;
+use seedstorm_base::rng::{Digest, Seeds};
+use seedstorm_kernel::activity;
+use seedstorm_kernel::runner::live::{self, LiveRun};
+use seedstorm_kernel::runner::setup_mistake::run_checked;
+use seedstorm_kernel::runner::{Capabilities, FirstDifference, RunOptions, RunResult, Runner, TypedScenario};
+use seedstorm_kernel::scenario::{Environment, ProtocolSchema, Scenario, ScenarioError, parse_settings};
+use seedstorm_model::fault::{FaultKind, FaultPlan};
+use seedstorm_model::process::anchor::Route;
+use seedstorm_model::property::PropertyInfo;
+use seedstorm_model::protocol::{OwnFact, ProtocolInfo};
+use seedstorm_search::{anchors, is_for_profile, route, seeds};
+use seedstorm_supervisor::Command;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+
+use crate::context::RunContext;
+use crate::context::restarts::Schedule;
+use crate::context::slowdowns::take_slowdowns;
+use crate::context::{environment, unsupported};
+use crate::engine::divergence;
+use crate::launch::program::Program;
+use crate::prepare::pins::pin_images;
+use crate::prepare::version::version_of;
+use crate::prepare::{completion, missing, run};
+use crate::world::confined::can_simulate;
+
+/// Implements [`Runner::start`], which needs the types of the protocol.
+type StartRun = fn(ProgramRunner, &Scenario, FaultPlan, bool) -> Result<Box<dyn LiveRun>, ScenarioError>;
+
+/// The result of one simulation, and what it has collected.
+pub(crate) type Simulated = (Result<RunResult, ScenarioError>, RunContext);
+
+/// What a caller already has of a run.
+pub(crate) enum Prepared<'a> {
+    /// The scenario with its types.
+    Typed(Box<dyn TypedScenario + 'a>),
+    /// The whole simulation, so that only the checks after it remain.
+    Simulated(Box<Simulated>),
+}
+
+/// A protocol, which also knows what is installed.
+#[derive(Clone, Copy)]
+pub struct ProgramRunner {
+    typed: &'static dyn Runner,
+    programs: fn(&Scenario) -> Vec<Program>,
+    /// Whether the settings of the protocol are [`Settings`](crate::Settings).
+    has_applications: bool,
+    start_run: Option<StartRun>,
+}
+
+impl ProgramRunner {
+    /// `programs` returns all that a scenario runs.
+    #[must_use]
+    pub const fn new(typed: &'static dyn Runner, programs: fn(&Scenario) -> Vec<Program>) -> Self {
+        Self { typed, programs, has_applications: false, start_run: None }
+    }
+
+    pub(crate) const fn of_applications(self, start_run: StartRun) -> Self {
+        Self { has_applications: true, start_run: Some(start_run), ..self }
+    }
+
+    /// The model of a scenario, if it is a valid application.
+    fn application(&self, scenario: &Scenario) -> Option<Application> {
+        self.has_applications.then(|| Application::of(scenario).ok()).flatten()
+    }
+
+    /// Draws a plan, moves its faults to the traffic, and adds the grace periods of services and the anchors of faults.
+    fn plan_by(
+        &self,
+        draw: &dyn Fn(&Scenario) -> Result<FaultPlan, ScenarioError>,
+        scenario: &Scenario,
+    ) -> Result<FaultPlan, ScenarioError> {
+        if !self.has_applications {
+            return draw(scenario);
+        }
+        let times = FaultTimes::of(scenario)?;
+        let mut plan = draw(times.as_ref().map_or(scenario, |times| &times.to_draw))?;
+        if scenario.faults.includes(FaultKind::Terminate)
+            && let Some(application) = self.application(scenario)
+        {
+            apply_grace_periods(&mut plan, &application);
+        }
+        if let Some(times) = times {
+            times.move_to_traffic(&mut plan);
+            seeds::anchor((self, 0), &times.unblocked, &mut plan)?;
+            plan.timeline.retain(|entry| entry.at.is_none_or(|at| at.0 < scenario.run_for.0));
+        } else {
+            seeds::anchor((self, 0), scenario, &mut plan)?;
+        }
+        Ok(plan)
+    }
+
+    /// Runs a plan, and confirms the failures that one simulation cannot prove.
+    pub(crate) fn run_prepared(
+        &self,
+        prepared: Option<Prepared<'_>>,
+        scenario: &Scenario,
+        plan: FaultPlan,
+        mut options: RunOptions<'_>,
+    ) -> Result<(RunResult, Route), ScenarioError> {
+        run::mask_trace(scenario, &mut options)?;
+        let prepared = Cell::new(prepared);
+        let first_route = OnceCell::new();
+        let missing_features = Cell::new(None);
+        // If a program cannot start, this is called again with other plans.
+        let run_once = |plan: FaultPlan, options: RunOptions<'_>| {
+            let (same_plan, stop) = (plan.clone(), options.stop);
+            let context = run::context_for(scenario, &plan, &options);
+            let (mut result, context) = match prepared.take() {
+                Some(Prepared::Simulated(simulated)) => *simulated,
+                Some(Prepared::Typed(typed)) => context.enter(|| typed.run(scenario, plan, options)),
+                None => context.enter(|| self.typed.run(scenario, plan, options)),
+            };
+            if let (Some(computation), Ok(first)) = (context.loops.too_long, &mut result)
+                && !is_for_profile(&same_plan)
+            {
+                run::confirm(computation, first, (self.typed, scenario, same_plan), stop)?;
+            }
+            run::add_findings(&context, &mut result, &|| self.node_names(scenario));
+            missing_features.set(unsupported::note(&context.unsupported).filter(|_| result.is_ok()));
+            first_route.get_or_init(|| run::route_of(context));
+            result
+        };
+        let stated = anchors::stated(scenario, &plan);
+        let mut result = run_checked((scenario, self.groups()), plan, options, &run_once).map_err(|mut error| {
+            if let Some(note) = missing_features.take() {
+                error.message = format!("{note}; then {}", error.message);
+            }
+            error
+        })?;
+        let warnings = anchors::unreached(stated, &result.outcome);
+        result.outcome.report.notes.extend(warnings);
+        Ok((result, first_route.into_inner().unwrap_or_default()))
+    }
+}
+
+/// A scenario whose model is built once, for its check, its plan and its run.
+struct PreparedScenario<'a> {
+    runner: &'a ProgramRunner,
+    typed: Box<dyn TypedScenario + 'a>,
+}
+
+impl TypedScenario for PreparedScenario<'_> {
+    fn plan(&self, scenario: &Scenario, seeds: Seeds) -> Result<FaultPlan, ScenarioError> {
+        self.runner.plan_by(&|scenario| self.typed.plan(scenario, seeds), scenario)
+    }
+
+    fn run(
+        self: Box<Self>,
+        scenario: &Scenario,
+        plan: FaultPlan,
+        options: RunOptions<'_>,
+    ) -> Result<RunResult, ScenarioError> {
+        self.runner.run_prepared(Some(Prepared::Typed(self.typed)), scenario, plan, options).map(|(result, _)| result)
+    }
+}
+
+/// The settings that all nodes share, and those of single nodes and of upgrades, as far as they are valid.
+pub fn all_settings<T: DeserializeOwned>(scenario: &Scenario) -> impl Iterator<Item = T> {
+    let upgrades = scenario.faults.upgrade.iter().map(|upgrade| &upgrade.params);
+    [&scenario.params].into_iter().chain(scenario.params_of.values()).chain(upgrades).filter_map(|changed| {
+        let mut params = scenario.params.clone();
+        params.extend(changed.clone());
+        parse_settings(&Value::Object(params), "params").ok()
+    })
+}
+
+impl Runner for ProgramRunner {
+    fn info(&self) -> ProtocolInfo {
+        self.typed.info()
+    }
+
+    fn properties(&self) -> Vec<PropertyInfo> {
+        self.typed.properties()
+    }
+
+    fn schema(&self) -> ProtocolSchema<'static> {
+        self.typed.schema()
+    }
+
+    fn typed(&self, scenario: &Scenario) -> Result<Box<dyn TypedScenario + '_>, ScenarioError> {
+        Ok(Box::new(PreparedScenario { runner: self, typed: self.typed.typed(scenario)? }))
+    }
+
+    fn check(&self, scenario: &Scenario) -> Result<(), ScenarioError> {
+        self.typed.check(scenario)
+    }
+
+    fn own_facts(&self, scenario: &Scenario) -> Vec<OwnFact> {
+        self.typed.own_facts(scenario)
+    }
+
+    fn doubts(&self, scenario: &Scenario) -> Vec<String> {
+        self.typed.doubts(scenario)
+    }
+
+    /// Within an event, programs make many system calls.
+    fn event_cost(&self) -> u64 {
+        50
+    }
+
+    fn capabilities(&self) -> Capabilities {
+        Capabilities {
+            has_expensive_runs: true,
+            has_opaque_nodes: true,
+            has_requests_and_logs: self.has_applications,
+            has_files: self.has_applications,
+        }
+    }
+
+    fn missing(&self, scenario: &Scenario) -> Option<String> {
+        self.all_missing(scenario).into_iter().next().map(|error| error.message)
+    }
+
+    fn all_missing(&self, scenario: &Scenario) -> Vec<ScenarioError> {
+        let mut scenario = scenario.clone();
+        let mut application = self.application(&scenario);
+        let mut all = Vec::new();
+        if let Some(application) = &mut application {
+            all.extend(pin_images(&mut scenario, application).err().unwrap_or_default());
+            all.extend(missing::of_services(application));
+        }
+        if all.is_empty() {
+            let why = (self.programs)(&scenario).iter().flat_map(Program::commands).find_map(missing::of_command);
+            all.extend(why.map(|why| ScenarioError::new("params", why)));
+        }
+        if let (Some(first), Some(application)) = (all.first_mut(), &application) {
+            missing::add_install_command(first, application);
+        }
+        all
+    }
+
+    fn complete(&self, scenario: &mut Scenario, stated: &Value) -> Result<bool, ScenarioError> {
+        if self.has_applications { completion::complete(self.typed, scenario, stated) } else { Ok(false) }
+    }
+
+    fn node_names(&self, scenario: &Scenario) -> NodeNames {
+        self.application(scenario).map(|application| application.names()).unwrap_or_default()
+    }
+
+    fn installed(&self, scenario: &Scenario) -> Option<String> {
+        // A job or a test may take `--version` for an argument, and do all its work.
+        if self.application(scenario).is_some_and(|application| application.start_up == StartUp::Orchestrated) {
+            return None;
+        }
+        let mut commands: Vec<Command> = (self.programs)(scenario).into_iter().map(|program| program.command).collect();
+        let mut known = BTreeSet::new();
+        commands.retain(|command| known.insert(command.program.clone()));
+        let versions: Vec<String> = commands.iter().filter_map(version_of).collect();
+        (!versions.is_empty()).then(|| versions.join("; "))
+    }
+
+    fn params(&self, scenario: &Scenario) -> Result<Value, ScenarioError> {
+        self.typed.params(scenario)
+    }
+
+    fn plan(&self, scenario: &Scenario, seeds: Seeds) -> Result<FaultPlan, ScenarioError> {
+        self.plan_by(&|scenario| self.typed.plan(scenario, seeds), scenario)
+    }
+
+    fn has_sockets(&self) -> bool {
+        self.has_applications
+    }
+
+    fn has_anchors(&self) -> bool {
+        self.has_applications
+    }
+
+    fn run_with_route(
+        &self,
+        scenario: &Scenario,
+        mut plan: FaultPlan,
+        options: RunOptions<'_>,
+    ) -> Result<(RunResult, Route), ScenarioError> {
+        let Some(application) = self.application(scenario) else {
+            return Ok((self.run(scenario, plan, options)?, Route::default()));
+        };
+        route::request(&mut plan, options.shared_until);
+        let (result, mut route) = self.run_prepared(None, scenario, plan, options)?;
+        let spared = application.services.iter().filter(|service| !is_exposed(service, FaultKind::Crash.name()));
+        route.spared = spared.map(|service| service.node).collect();
+        Ok((result, route))
+    }
+
+    fn run(&self, scenario: &Scenario, plan: FaultPlan, options: RunOptions<'_>) -> Result<RunResult, ScenarioError> {
+        self.run_prepared(None, scenario, plan, options).map(|(result, _)| result)
+    }
+
+    fn start(&self, scenario: &Scenario, plan: FaultPlan, is_plain: bool) -> Result<Box<dyn LiveRun>, ScenarioError> {
+        let start_run = self.start_run.ok_or_else(|| live::unsupported(self.name()))?;
+        start_run(*self, scenario, plan, is_plain)
+    }
+
+    fn used_files(&self, run: Digest) -> Vec<String> {
+        environment::used_by(run)
+    }
+
+    fn environment(&self, files: &[String]) -> Option<Environment> {
+        Some(environment::describe(files))
+    }
+
+    fn environment_of(&self, run: Digest) -> Option<Environment> {
+        Some(environment::of_run(run))
+    }
+
+    fn impose(&self, environment: &Environment) {
+        environment::impose(environment);
+    }
+
+    fn sources_of_nondeterminism(&self) -> Option<&'static str> {
+        Some(
+            "an installed file that has changed between the runs, or a program that executes rdrand or rdseed \
+             without checking that the processor supports them; otherwise set \"shortcuts\": false, and report a bug \
+             if the runs are then deterministic",
+        )
+    }
+
+    fn can_confine_checker(&self) -> bool {
+        can_simulate()
+    }
+
+    fn take_slowdowns(&self) -> Vec<String> {
+        take_slowdowns()
+    }
+
+    fn run_lockstep(
+        &self,
+        scenario: &Scenario,
+        plan: &FaultPlan,
+    ) -> Result<Result<Digest, Box<FirstDifference>>, ScenarioError> {
+        let difference = divergence::first_call(self.typed, scenario, plan);
+        if let Some(mut difference) = difference.filter(|_| !activity::is_cancelled()) {
+            let names = self.node_names(scenario);
+            difference.happened = difference.happened.map(|call| run::with_names(&call, &names));
+            return Ok(Err(Box::new(difference)));
+        }
+        if Schedule::of(scenario, plan).is_some() {
+            // Two runs in lockstep would restart in full, and so be other runs.
+            return self.run(scenario, plan.clone(), RunOptions::default()).map(|result| Ok(result.outcome.digest));
+        }
+        let context = RunContext { short_turns_from: run::short_turns_from(plan), ..RunContext::default() };
+        context.enter(|| self.typed.run_lockstep(scenario, plan)).0
+    }
+}

@@ -1,0 +1,214 @@
+//! The log of a machine: what its programs print, and write to certain files.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::LazyLock;
+
+use regex_lite::Regex;
+use seedstorm_application::secrets::Secrets;
+use seedstorm_base::ids::NodeId;
+use seedstorm_base::time::Time;
+use seedstorm_kernel::logs;
+use seedstorm_model::process::anchor::Mark;
+use seedstorm_model::process::capture::NodeEvent;
+use seedstorm_search::anchors::Anchors;
+
+use crate::context::boot_events;
+use crate::facts::fact::{Fact, NodeFact, Pattern};
+use crate::facts::reports::{self, Reports};
+
+/// Number of bytes at its end that are kept.
+const KEPT: usize = 16 << 10;
+/// Number of bytes at the start of a line that patterns and readers get.
+const LINE: usize = 16 << 10;
+/// The same for anchors.
+const ANCHORED: usize = 512;
+
+/// How many facts may be found in one turn.
+pub(crate) const MOST_FACTS: usize = 10_000;
+
+#[derive(Clone, Default)]
+pub(crate) struct Log {
+    /// Whether the program prints to a terminal. Its colours are then removed, so that patterns match as without one.
+    pub(crate) has_terminal: bool,
+    /// The values that are masked in all that leaves the log.
+    pub(crate) secrets: Secrets,
+    /// The paths of its files.
+    pub(crate) files: Vec<String>,
+    /// The patterns of facts, with their names.
+    pub(crate) patterns: Vec<(String, Pattern)>,
+    /// The facts that were found and not taken yet.
+    pub(crate) facts: Vec<NodeFact>,
+    /// How many bytes it has had in all.
+    pub(crate) length: u64,
+    end: VecDeque<u8>,
+    /// The lines that have no end yet.
+    begun: BTreeMap<Source, Vec<u8>>,
+    reports: Reports,
+    pub(crate) anchors: Anchors,
+}
+
+/// Where a part of the log comes from.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Source {
+    /// The standard output and the standard error of the program.
+    Output,
+    /// The file with this index.
+    File(usize),
+    /// The test command with this number.
+    Command(u32),
+}
+
+impl Log {
+    pub(crate) fn add(&mut self, source: Source, bytes: &[u8], at: (Time, NodeId)) {
+        self.length += bytes.len() as u64;
+        self.end.extend(bytes);
+        self.end.drain(..self.end.len().saturating_sub(KEPT));
+        let mut line = self.begun.remove(&source).unwrap_or_default();
+        for part in bytes.split_inclusive(|&byte| byte == b'\n') {
+            let before = line.len();
+            line.extend(&part[..part.len().min(LINE.saturating_sub(line.len()))]);
+            // A failed assertion can have long details.
+            if line.len() >= LINE && reports::may_be_in(&line[..LINE]) {
+                let rest = &part[LINE.saturating_sub(before).min(part.len())..];
+                line.extend(&rest[..rest.len().min(reports::LONGEST_LINE - line.len())]);
+            }
+            if self.facts.len() > MOST_FACTS {
+                return;
+            }
+            if part.ends_with(b"\n") {
+                if self.has_terminal {
+                    line = without_colours(&line);
+                }
+                self.read_line(&line, at);
+                self.match_patterns(&line[..line.len().min(LINE)]);
+                // The output of a command is read only after its turn.
+                if !matches!(source, Source::Command(_)) {
+                    let masked = self.secrets.mask_bytes(&line);
+                    self.anchors.reach_line(&masked[..masked.len().min(ANCHORED)], at);
+                }
+                line.clear();
+            }
+        }
+        self.begun.extend((!line.is_empty()).then_some((source, line)));
+    }
+
+    fn read_line(&mut self, line: &[u8], (now, node): (Time, NodeId)) {
+        let text = || String::from_utf8_lossy(&line[..line.len().min(LINE)]).trim_end_matches(['\r', '\n']).to_owned();
+        let text = || self.secrets.mask(&text());
+        logs::reader().into_iter().for_each(|read| read(now, node, &text()));
+        boot_events::report(|| NodeEvent::Line(text()));
+        reports::in_output(line).into_iter().for_each(|report| self.report(report, now));
+    }
+
+    fn match_patterns(&mut self, line: &[u8]) {
+        for (name, pattern) in &self.patterns {
+            let text = String::from_utf8_lossy(line);
+            let found = pattern.matches(text.trim_end_matches(['\r', '\n'])).next();
+            if let Some(values) = found {
+                self.facts.push(Fact::new(name, values.iter().map(|value| self.secrets.mask(value)).collect()).into());
+            }
+        }
+    }
+
+    /// A program has reported a line of JSON.
+    pub(crate) fn report(&mut self, line: &[u8], at: Time) {
+        self.facts.extend(self.reports.read(&self.secrets.mask_json(line)).into_iter().map(NodeFact::Event));
+        if let Some((subject, value)) = self.reports.progress.take() {
+            self.anchors.mark(Mark { at, subject, value });
+        }
+    }
+
+    /// A command has ended, so the line that it has begun gets no end.
+    pub(crate) fn close_line(&mut self, source: Source, at: (Time, NodeId)) {
+        self.begun.remove(&source).into_iter().for_each(|line| self.read_line(&line, at));
+    }
+
+    /// The same for the program, and all lines.
+    pub(crate) fn close_lines(&mut self, at: (Time, NodeId)) {
+        std::mem::take(&mut self.begun).into_values().for_each(|line| self.read_line(&line, at));
+    }
+
+    /// Its end, as text.
+    pub(crate) fn end(&self) -> String {
+        let (first, second) = self.end.as_slices();
+        self.secrets.mask(&String::from_utf8_lossy(&[first, second].concat()))
+    }
+}
+
+pub(crate) fn without_colours(line: &[u8]) -> Vec<u8> {
+    static COLOURS: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"\x1b\[[\d;]*[mK]").expect("it is valid"));
+    COLOURS.replace_all(&String::from_utf8_lossy(line), "").into_owned().into_bytes()
+}
+
+/// The lines of a log that say something. Many programs tell why they end, then a stack, and then that they end.
+fn without_stacks(log: &str) -> Vec<&str> {
+    let is_frame = |line: &str| {
+        let of_go = line.starts_with('\t') && (line.contains(".go:") || line.contains(".s:"));
+        let of_php =
+            line.starts_with('#') && [".php(", " [internal function]", " {main}"].iter().any(|it| line.contains(it));
+        of_go || of_php || ["\tat ", "\t... ", "    at "].iter().any(|start| line.starts_with(start))
+    };
+    // Go's zap puts the stack into the last field of a line of JSON.
+    let lines = log.lines().filter_map(|line| line.split(r#","stacktrace":""#).next());
+    let mut lines: Vec<&str> = lines.filter(|line| !line.trim().is_empty()).collect();
+    // Go indents only every other line of a stack.
+    let panic = lines.iter().rposition(|line| line.starts_with("panic: ") || line.starts_with("fatal error: "));
+    if let Some(panic) = panic.filter(|_| lines.last().is_some_and(|line| is_frame(line))) {
+        lines.truncate(panic + 1);
+    }
+    lines.retain(|line| !is_frame(line));
+    lines
+}
+
+/// Words that mark a line as the report of an error.
+const ERROR_WORDS: [&str; 8] = ["error", "Error", "ERROR", "Exception", "panic", "PANIC", "fatal", "FATAL"];
+
+/// The one line that most likely says what is wrong: the last error, or else the last line.
+pub(crate) fn reason(log: &str) -> Option<&str> {
+    let lines = without_stacks(log);
+    let tells = |line: &str| ERROR_WORDS.iter().any(|word| line.contains(word));
+    lines.iter().rev().take(100).find(|line| !line.starts_with([' ', '\t']) && tells(line)).or(lines.last()).copied()
+}
+
+/// The lines at the end of a log that most likely say why its program has ended.
+pub(crate) fn last_words(log: &str) -> String {
+    const LINES: usize = 4;
+    const LENGTH: usize = 400;
+    let lines: Vec<&str> = without_stacks(log).into_iter().map(str::trim).collect();
+    let last = lines[lines.len().saturating_sub(LINES)..].join("; ");
+    let start = last.char_indices().rev().nth(LENGTH).map_or(0, |(at, _)| at);
+    last[start..].to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const PLACE: (Time, NodeId) = (Time(0), NodeId(1));
+
+    #[test]
+    fn last_words_are_the_reason_and_not_its_stack() {
+        let java = format!("java.io.EOFException\n{}Exiting\n", "\tat a.B.c(B.java:1)\n".repeat(9));
+        assert_eq!(last_words(&java), "java.io.EOFException; Exiting");
+        assert_eq!(last_words("errors:\n\tbad setting\n"), "errors:; bad setting");
+        assert_eq!(last_words("DBError: gone\n#0 /a/b.php(3): f()\n#1 {main}\n"), "DBError: gone");
+        let go = format!("panic: no log\n\ngoroutine 1 [running]:\n{}", "main.f()\n\tmain.go:9 +0x53\n".repeat(9));
+        assert_eq!(last_words(&go), "panic: no log");
+        assert_eq!(last_words(&format!("{go}a\nb\n  c\nd")), "a; b; c; d", "it has been started again");
+        let zap = format!(r#"{{"msg":"no space","stacktrace":"{}"}}"#, r"main.f\n\tmain.go:9\n".repeat(40));
+        assert_eq!(last_words(&zap), r#"{"msg":"no space""#);
+        assert_eq!([reason(&java), reason(&go)], [Some("java.io.EOFException"), Some("panic: no log")]);
+    }
+
+    #[test]
+    fn a_line_counts_once_it_is_whole() {
+        let mut log =
+            Log { patterns: vec![("term".to_owned(), Pattern::new(r"^term (\d+)$").unwrap())], ..Log::default() };
+        log.add(Source::Output, b"term 1", PLACE);
+        log.add(Source::File(0), b"term 7\r\n\xff\nterm 8", PLACE);
+        log.add(Source::Output, b"2\n", PLACE);
+        log.add(Source::Output, &[b'x'; 3 * LINE], PLACE);
+        log.add(Source::Output, b"\nterm 3\n", PLACE);
+        assert_eq!(format!("{:?}", log.facts), "[term(7), term(12), term(3)]");
+    }
+}

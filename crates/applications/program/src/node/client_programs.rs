@@ -1,0 +1,123 @@
+//! Clients that are programs: each gets an operation as a line of JSON, and answers with what came of it.
+
+use std::collections::BTreeMap;
+
+use seedstorm_base::ids::{ClientId, NodeId, OpId};
+use seedstorm_base::json;
+use seedstorm_kernel::runner::give_up;
+use seedstorm_kernel::scenario::ScenarioError;
+use seedstorm_kv::kv::{Op, Reply};
+use seedstorm_operations::{Call, Completion, excerpt};
+use serde_json::Value;
+
+use crate::facts::fact::{CLIENT_ENDED, Fact};
+use crate::node::server::Server;
+use crate::node::talker::Talker;
+
+const PROTOCOL: &str = r#"a client answers each line with one such as {"type": "done", "value": 7}, {"type": "failed"} or {"type": "unknown"}, and logs to standard error"#;
+
+/// After how many ends of a program that has done nothing it is taken as broken.
+const TRIES: u32 = 3;
+
+#[derive(Debug)]
+struct Client {
+    talker: Talker,
+    /// The operation that it has not answered.
+    open: Option<(OpId, Op)>,
+}
+
+/// The clients on a [machine](Talker::machine), each with a process of its own.
+#[derive(Debug, Default)]
+pub struct ClientPrograms {
+    clients: BTreeMap<ClientId, Client>,
+    /// Whether any has answered, and whether any has used the network.
+    has_answered: bool,
+    has_sent: bool,
+    /// How many have ended before either.
+    failed_starts: u32,
+}
+
+impl ClientPrograms {
+    /// Asks a client for an operation, and suggests a server. One that is still busy with an operation that has timed
+    /// out is replaced.
+    pub fn begin(&mut self, machine: &mut Server, (id, op): (OpId, Op), server: NodeId) {
+        let mut line = json::to_value(&Call::of(&op));
+        line["client"] = id.client.0.into();
+        line["server"] = machine.sockets().address_of(server, 0).ip().to_string().into();
+        let talker = match self.clients.remove(&id.client) {
+            Some(Client { talker, open: None }) => talker,
+            busy => {
+                if busy.is_some() && !self.has_answered {
+                    let why =
+                        "was stopped without any answer so far; a client ends each with a newline, and flushes it";
+                    machine
+                        .world()
+                        .log
+                        .facts
+                        .push(Fact::new(CLIENT_ENDED, vec![id.client.to_string(), why.to_owned()]).into());
+                }
+                busy.into_iter().for_each(|client| client.talker.stop(machine));
+                Talker::start(machine)
+            }
+        };
+        talker.tell(machine, &line.to_string());
+        self.clients.insert(id.client, Client { talker, open: Some((id, op)) });
+    }
+
+    /// The replies of the machine's last turn. A client that has ended is a fact, and has no reply.
+    pub fn replies(&mut self, machine: &mut Server) -> Vec<(OpId, Reply)> {
+        let mut replies = Vec::new();
+        self.has_sent |= machine.sockets().has_sent();
+        for (name, mut client) in std::mem::take(&mut self.clients) {
+            let node = machine.sockets().me();
+            let refuse = |line: &str, why: &str| -> ! {
+                give_up(ScenarioError::new(
+                    "",
+                    format!("the client {name} on {node} has printed {:?}: {why}", excerpt(line)),
+                ))
+            };
+            for line in client.talker.lines(machine) {
+                let Some((id, op)) = client.open.take() else {
+                    refuse(&line, &format!("no operation was pending; {PROTOCOL}"))
+                };
+                self.has_answered = true;
+                let completion = completion(&line, &op).unwrap_or_else(|| refuse(&line, PROTOCOL));
+                replies.extend(
+                    completion.reply_to(&op).unwrap_or_else(|why| refuse(&line, &why)).map(|reply| (id, reply)),
+                );
+            }
+            if client.talker.begun().len() > Talker::LONGEST {
+                refuse(
+                    &String::from_utf8_lossy(client.talker.begun()),
+                    &format!("this line is too long or lacks a newline; {PROTOCOL}"),
+                );
+            }
+            if let Some(how) = client.talker.end(machine) {
+                self.failed_starts += u32::from(!self.has_answered && !self.has_sent);
+                if self.failed_starts >= TRIES {
+                    let why = format!(
+                        "the client {name} on {node} has neither answered nor sent a request in {TRIES} attempts; it \
+                         {how}"
+                    );
+                    give_up(ScenarioError::new("", why));
+                }
+                machine.world().log.facts.push(Fact::new(CLIENT_ENDED, vec![name.to_string(), how]).into());
+                client.talker.stop(machine);
+            } else {
+                self.clients.insert(name, client);
+            }
+        }
+        replies
+    }
+}
+
+fn completion(line: &str, op: &Op) -> Option<Completion> {
+    let Value::Object(mut answer) = serde_json::from_str(line).ok()? else { return None };
+    let value = answer.remove("value");
+    match answer.get("type")?.as_str()? {
+        "done" | "ok" => Some(Completion::Done(value.unwrap_or_else(|| Call::of(op).value))),
+        "failed" | "fail" => Some(Completion::Failed),
+        "unknown" | "info" => Some(Completion::Unknown),
+        _ => None,
+    }
+}

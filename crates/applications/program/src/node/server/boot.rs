@@ -1,0 +1,135 @@
+//! Boots a server's machine.
+
+use seedstorm_base::ids::NodeId;
+use seedstorm_machine::files::{Files, Tree};
+use seedstorm_machine::hosts::Hosts;
+use seedstorm_machine::net::HeldPorts;
+use seedstorm_machine::syncs::Syncs;
+use seedstorm_model::process::os::Conditions;
+use seedstorm_model::process::{Io, Process};
+
+use super::{Server, ServerState, TurnContext};
+use crate::context::RunContext;
+use crate::context::restarts::Slot;
+use crate::launch::program::Program;
+use crate::snapshots::start::start;
+use crate::world::NodeWorld;
+use crate::world::commands::Commands;
+use crate::world::draws::machine_seed;
+use crate::world::status::Inquiry;
+
+/// How long a program may take until it listens on the client port. It may first have to find its peers.
+const LISTENS_WITHIN: u64 = 40_000_000_000;
+
+/// What a machine is switched on with.
+#[derive(Clone, PartialEq)]
+pub(crate) struct BootParams {
+    program: Program,
+    /// The name of its group of nodes.
+    pub(crate) group: String,
+    /// Its node, and how many there are.
+    place: (NodeId, u32),
+    hosts: Hosts,
+    held_ports: HeldPorts,
+    power_failures: u32,
+    /// The files of its shared volumes.
+    pub(crate) volumes: Vec<Tree>,
+    seed: u64,
+    now: u64,
+    /// The slot from whose snapshot it may start, with the conditions now.
+    slot: Option<(Slot, Conditions)>,
+    /// Whether this program has listened on the client port before, which shows that the scenario names the right one.
+    has_listened: bool,
+}
+
+impl BootParams {
+    pub(crate) fn new<P: Process>(program: Program, hosts: &Hosts, disk: &Files, io: &mut Io<'_, P>) -> Self {
+        let (place, hosts, held_ports) = ((io.me(), io.layout().len()), hosts.clone(), disk.held_ports.clone());
+        let (seed, now) = (machine_seed(io), io.now().0);
+        let last_listener = RunContext::with(|context| context.starts.of(io.me())?.listener);
+        let has_listened = last_listener.is_some_and(|listener| listener == program.identity());
+        let group = io.layout().groups()[io.layout().group_of(io.me())].name.clone();
+        Self {
+            program,
+            group,
+            place,
+            hosts,
+            held_ports,
+            power_failures: disk.power_failures,
+            volumes: Vec::new(),
+            seed,
+            now,
+            slot: None,
+            has_listened,
+        }
+    }
+
+    /// Lets the program restart from a snapshot, if its node has a slot for that now.
+    pub(crate) fn choose_slot(&mut self, turn: TurnContext) {
+        if let Some(schedule) = turn.restarts
+            && let Some(last) = RunContext::with(|context| context.starts.of(self.node()))
+            && let Some(slot) = schedule.slot(self.node(), [last.at, self.now], self.seed)
+        {
+            self.slot = Some((slot, turn.conditions));
+        }
+    }
+
+    pub(crate) fn node(&self) -> NodeId {
+        self.place.0
+    }
+}
+
+impl Server {
+    /// Switches the machine on.
+    pub fn boot<P: Process>(program: Program, hosts: &Hosts, disk: &Files, io: &mut Io<'_, P>) -> Self {
+        Self::switch_on(BootParams::new(program, hosts, disk, io), disk.seen.clone())
+    }
+
+    pub(crate) fn switch_on(params: BootParams, files: Tree) -> Self {
+        let BootParams {
+            program,
+            group,
+            place,
+            hosts,
+            held_ports,
+            power_failures,
+            volumes,
+            seed,
+            now,
+            slot,
+            has_listened,
+        } = params;
+        let mut world = NodeWorld::new(place, seed, files);
+        world.set_names(hosts);
+        world.mount(&program.command, program.files.iter().map(|it| it.0.clone()).collect(), &volumes);
+        world.sockets.held_ports = held_ports;
+        world.power_failures = power_failures;
+        slot.iter().for_each(|(_, conditions)| world.begin_turn(now, conditions));
+        let (machine, start) = start(&program, world, slot.map(|(slot, _)| slot), now);
+        let listens_by = program.port.filter(|_| !has_listened).map(|_| now + LISTENS_WITHIN);
+        let (syncs, inquiries) = (Syncs::default(), Inquiry::all(&program.questions, now));
+        Self {
+            machine,
+            state: ServerState {
+                program,
+                group,
+                start,
+                syncs,
+                restarts_at: None,
+                has_restarted: false,
+                may_have_lost: true,
+                is_terminating: false,
+                has_lost_child: false,
+                listens_by,
+                reported_ports: Vec::new(),
+                ended: None,
+                inquiries,
+                orders: Vec::new(),
+                commands: Commands::default(),
+                is_stopped: false,
+                is_looping: false,
+                user_command: None,
+            },
+        }
+    }
+}

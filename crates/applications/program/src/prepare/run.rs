@@ -1,0 +1,138 @@
+//! Prepares the context of one run, and adds to the result what the run has collected there.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use seedstorm_application::lifecycle::Purpose;
+use seedstorm_application::secrets::{Secrets, declared_in};
+use seedstorm_application::trial::possible_causes;
+use seedstorm_base::ids::NodeNames;
+use seedstorm_base::time::{Span, Time};
+use seedstorm_kernel::logs;
+use seedstorm_kernel::runner::inspection::Inspection;
+use seedstorm_kernel::runner::{RunOptions, RunResult, Runner};
+use seedstorm_kernel::scenario::{Scenario, ScenarioError};
+use seedstorm_kernel::sim::Record;
+use seedstorm_model::fault::{FaultKind, FaultPlan};
+use seedstorm_model::process::anchor::Route;
+use seedstorm_search::route::{self, Recorder};
+
+use crate::context::RunContext;
+use crate::context::loops::Computation;
+use crate::context::restarts::Schedule;
+use crate::context::{environment, full_disks, unsupported};
+use crate::snapshots;
+
+/// The context for the run of a plan.
+pub(crate) fn context_for(scenario: &Scenario, plan: &FaultPlan, options: &RunOptions<'_>) -> RunContext {
+    let boot_ends = plan.boot.map(|boot| boot.until.0);
+    let branches_at = plan.reseed.map(|reseed| reseed.at).or(options.shared_until).map(|at| at.0);
+    // A server that is played back has no state to show, and prints nothing.
+    let is_observed = options.observer.is_some() || !options.nodes.is_empty() || logs::reader().is_some();
+    let Inspection { capture, visitor, settings } = &options.inspection;
+    let looks_inside = settings.stop_at.is_some() || settings.export.is_some() || settings.core_file.is_some();
+    let is_inspected = visitor.is_some() || capture.is_some() && looks_inside;
+    snapshots::forget_trials();
+    let mut forks = Vec::new();
+    if !is_observed && !is_inspected {
+        forks.extend(boot_ends);
+        forks.extend(branches_at.filter(|&at| Some(at) > boot_ends));
+    }
+    let restart_schedule = Schedule::of(scenario, plan);
+    let route = route::is_requested(plan).then(Recorder::default);
+    RunContext {
+        is_plain: options.plain,
+        short_turns_from: short_turns_from(plan),
+        forks,
+        boot_ends,
+        restart_schedule,
+        route,
+        ..RunContext::default()
+    }
+}
+
+/// From when on machines need short turns: after the shared boot, if a `preempt` fault begins at a time.
+pub(crate) fn short_turns_from(plan: &FaultPlan) -> Option<Time> {
+    let has_any = plan.timeline.iter().any(|it| it.kind.kind() == FaultKind::Preempt && it.after.is_none());
+    has_any.then(|| plan.boot.map_or(Time::ZERO, |boot| boot.until + Span(1)))
+}
+
+/// Masks the secrets of a scenario in the trace of its run, which shows the bytes that programs send.
+pub(crate) fn mask_trace(scenario: &Scenario, options: &mut RunOptions<'_>) -> Result<(), ScenarioError> {
+    if declared_in(&scenario.params)?.is_empty() {
+        return Ok(());
+    }
+    let secrets = Secrets::of_scenario(scenario);
+    if secrets.is_empty() {
+        let message = "their values have not been read; run this from a file, with the `seedstorm` command";
+        return Err(ScenarioError::new("params.secrets", message));
+    }
+    if let Some(mut tracer) = options.tracer.take() {
+        let masked = move |record: &Record| tracer(&Record { detail: secrets.mask(&record.detail), ..record.clone() });
+        options.tracer = Some(Box::new(masked));
+    }
+    Ok(())
+}
+
+/// Repeats a run in which a computation has exceeded its limit, and completes the result if it does so again.
+pub(crate) fn confirm(
+    computation: Computation,
+    result: &mut RunResult,
+    (runner, scenario, plan): (&dyn Runner, &Scenario, FaultPlan),
+    stop: Option<&AtomicBool>,
+) -> Result<(), ScenarioError> {
+    let repeat = || {
+        let options = RunOptions { stop, ..RunOptions::default() };
+        let context = context_for(scenario, &plan, &options);
+        let (_, context) = context.enter(|| logs::read_during(None, || runner.run(scenario, plan, options)));
+        context.loops.too_long
+    };
+    if computation.is_confirmed(repeat) {
+        computation.settle(&mut result.outcome);
+    } else if stop.is_some_and(|stop| stop.load(Ordering::Relaxed)) {
+        result.interrupted = true;
+    } else {
+        let why = "a computation has exceeded this limit, but not when the run was repeated; raise the limit";
+        return Err(ScenarioError::new("params.compute_limit", why));
+    }
+    Ok(())
+}
+
+/// The route of a run, as far as faults can begin on it and real time has not influenced it.
+pub(crate) fn route_of(context: RunContext) -> Route {
+    let mut route = context.route.unwrap_or_default().finish();
+    for end in context.loops.too_long.map(|computation| computation.at).into_iter().chain(context.quiet_from) {
+        route.visits.retain(|visit| visit.at < end);
+        route.marks.retain(|mark| mark.at < end);
+    }
+    route
+}
+
+/// Adds notes to the result of a run, or the names of nodes to its error, and remembers the files that it has used.
+pub(crate) fn add_findings(
+    context: &RunContext,
+    result: &mut Result<RunResult, ScenarioError>,
+    names: &dyn Fn() -> NodeNames,
+) {
+    if let Ok(RunResult { outcome, .. }) = result {
+        if outcome.failure().is_some() {
+            outcome.report.notes.extend(context.starts.note_on_jumps(names));
+        }
+        outcome.delays.clone_from(&context.delays.injected);
+        outcome.obstacles = context.obstacles.sentences();
+        environment::remember(outcome, &context.used_files);
+    }
+    full_disks::report(&context.full_disks, result);
+    unsupported::report(&context.unsupported, result);
+    if let Err(error) = result {
+        error.message = with_names(&error.message, &names());
+        if context.purpose == Purpose::Trial {
+            error.message += &possible_causes(&context.obstacles.sentences());
+        }
+    }
+}
+
+/// Puts the names of nodes into a message, up to where it may quote a program.
+pub(crate) fn with_names(message: &str, names: &NodeNames) -> String {
+    let (own, rest) = message.split_at(message.find([':', '"', '(']).unwrap_or(message.len()));
+    names.replace_in(own) + rest
+}
