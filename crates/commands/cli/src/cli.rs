@@ -69,8 +69,10 @@ mod suite_args;
 mod sweep;
 mod sweep_files;
 mod test;
+mod test_process;
 mod ticker;
 mod time_limit;
+mod units;
 mod visit;
 
 use std::ffi::OsString;
@@ -284,7 +286,7 @@ impl Command {
             Self::New(args) => new::execute(args, runners, console),
             Self::Guide(args) => guide::execute(args, console),
             Self::Skill(args) => skill::execute(args, console),
-            Self::Completions(args) => Ok(completions::execute(args, runners, console)),
+            Self::Completions(args) => Ok(completions::execute(args, command(), runners, console)),
         }
     }
 }

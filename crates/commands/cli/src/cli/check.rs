@@ -8,44 +8,25 @@ use std::ffi::OsString;
 use std::io::Write;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::process::Command;
-use std::sync::atomic::{AtomicBool, Ordering};
 
-use std::{env, io, thread};
+use std::{env, io};
 
 use super::error::CliError;
 use super::explore::ModelRun;
 use super::failure_files::FailureArgs;
 use super::gate::RECHECK_EVERY;
 use super::progress::Progress;
+use super::run_command;
 use super::scenario_campaign::{Ended, ScenarioCampaign, all_cores};
-use super::shell::quote;
-use super::{interrupt, run_command};
+use super::test_process::{self, VARIABLE};
 use crate::check::Check;
 use crate::report::TextFormat;
 use crate::report::campaign::text::{scenario_details, scenario_summary};
 use crate::report::terminal::visible;
-use seedstorm_base::rng::Seed;
 use seedstorm_campaign::campaign::{
-    CampaignOptions, CampaignVerdict, DeterminismCheck, Explored, Job, RecheckSample, ScenarioResults, Tally,
+    CampaignOptions, CampaignVerdict, Explored, Job, RecheckSample, ScenarioResults, Tally,
 };
-use seedstorm_campaign::shipped;
 use seedstorm_explore as explore;
-
-/// The environment variable with a command for a test to run.
-pub(super) const VARIABLE: &str = "SEEDSTORM";
-
-/// Whether this process runs tests.
-static IS_TEST: AtomicBool = AtomicBool::new(false);
-
-pub(super) fn is_test() -> bool {
-    IS_TEST.load(Ordering::Relaxed)
-}
-
-/// The name of the test that runs on this thread, if this process runs tests.
-pub(super) fn running_test() -> Option<String> {
-    thread::current().name().filter(|&name| is_test() && name != "main").map(str::to_owned)
-}
 
 impl Check {
     /// Runs this many seeds as `gate` does, and expects that it passes: no property is violated, two runs of a seed are
@@ -79,7 +60,7 @@ impl Check {
 
     #[track_caller]
     fn expect_to_pass(&self, run: impl FnOnce(&FailureArgs) -> Result<Ended, CliError>) -> ScenarioResults {
-        IS_TEST.store(true, Ordering::Relaxed);
+        test_process::mark();
         if let Ok(command) = env::var(VARIABLE) {
             run_instead(&command, self.job());
         }
@@ -152,23 +133,4 @@ fn folder() -> PathBuf {
     let folder = target.unwrap_or(Path::new("target")).join("seedstorm");
     let here = env::current_dir().unwrap_or_default();
     folder.strip_prefix(here).map(Path::to_owned).unwrap_or(folder)
-}
-
-/// Runs the repeated seeds once more in another process, by running this test again. It reads the scenario from its
-/// file, so there is nothing to compare if the test has changed the scenario.
-pub(super) fn compare_with_subprocess(job: &Job<'_>, recheck: &mut DeterminismCheck) {
-    let (Some(test), Some(file)) = (running_test(), job.document.file()) else { return };
-    if !shipped::load(Path::new(file)).is_ok_and(|saved| saved.value() == job.document.value()) {
-        return;
-    }
-    let digests_of = |seeds: &[Seed]| {
-        let seeds: Vec<String> = seeds.iter().map(Seed::to_string).collect();
-        let digests = format!("digests -- {} {}", quote(file), seeds.join(" "));
-        let mut command = Command::new(env::current_exe()?);
-        command.args([&test, "--exact", "--include-ignored", "--quiet"]).env(VARIABLE, digests);
-        command.stdin(std::process::Stdio::null());
-        Ok(command)
-    };
-    // An error means that the harness does not run tests by name. The runs in this process were compared in any case.
-    let _ = recheck.compare_with_subprocess(digests_of, interrupt::stop_flag());
 }

@@ -26,13 +26,13 @@ pub(super) struct Args {
     shell: Shell,
 }
 
-pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Exit {
+pub(super) fn execute(args: &Args, command: clap::Command, runners: &[&dyn Runner], console: &mut Console) -> Exit {
     let mut script = Vec::new();
     let path = std::env::args_os().next().unwrap_or_default();
     let name = Path::new(&path).file_stem().map(|name| name.to_string_lossy().into_owned());
     clap_complete::generate(
         args.shell,
-        &mut with_names(super::command(), runners),
+        &mut with_names(command, runners),
         name.unwrap_or_else(|| "seedstorm".to_owned()),
         &mut script,
     );

@@ -7,17 +7,18 @@
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::num::NonZeroUsize;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::check;
 use super::console::Console;
 use super::error::CliError;
 use super::exit::Exit;
 use super::fault_level::FaultLevelArgs;
 use super::interrupt;
 use super::only::OnlyArgs;
+use super::shell::quote;
+use super::test_process;
 use seedstorm_application::secrets::{self, Secrets};
 use seedstorm_application::stored;
 use seedstorm_base::json;
@@ -87,6 +88,25 @@ fn repeat_piped_runs(count: usize, runners: &[&dyn Runner], console: &mut Consol
     Ok(Exit::Holds)
 }
 
+/// Runs the repeated seeds once more in another process, by running this test again. It reads the scenario from its
+/// file, so there is nothing to compare if the test has changed the scenario.
+fn compare_with_test(job: &Job<'_>, recheck: &mut DeterminismCheck) {
+    let (Some(test), Some(file)) = (test_process::running_test(), job.document.file()) else { return };
+    if !shipped::load(Path::new(file)).is_ok_and(|saved| saved.value() == job.document.value()) {
+        return;
+    }
+    let digests_of = |seeds: &[Seed]| {
+        let seeds: Vec<String> = seeds.iter().map(Seed::to_string).collect();
+        let digests = format!("digests -- {} {}", quote(file), seeds.join(" "));
+        let mut command = Command::new(std::env::current_exe()?);
+        command.args([&test, "--exact", "--include-ignored", "--quiet"]).env(test_process::VARIABLE, digests);
+        command.stdin(Stdio::null());
+        Ok(command)
+    };
+    // An error means that the harness does not run tests by name. The runs in this process were compared in any case.
+    let _ = recheck.compare_with_subprocess(digests_of, interrupt::stop_flag());
+}
+
 /// Runs the seeds that `recheck` has sampled once more, in up to `jobs` other processes.
 pub(super) fn compare_with_subprocess(
     job: &Job<'_>,
@@ -96,8 +116,8 @@ pub(super) fn compare_with_subprocess(
     recheck: &mut DeterminismCheck,
     stop: &AtomicBool,
 ) -> Result<(), CliError> {
-    if check::is_test() {
-        check::compare_with_subprocess(job, recheck);
+    if test_process::is_test() {
+        compare_with_test(job, recheck);
         return Ok(());
     }
     let is_piped = stored::is_application(&job.document);

@@ -6,18 +6,17 @@ use std::sync::OnceLock;
 use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
-use super::check;
 use super::error::CliError;
 use super::exit::Exit;
 use super::file_systems;
-use super::gate::wall_time;
-use super::reproducer_file::{FAILURES, file_name, reproducer_of};
+use super::reproducer_file::{FAILURES, default_output, file_name, reproducer_of};
 use super::run_page::{Extras, ReplayCommands};
 use super::run_request::RunRequest;
 use super::saved_report::SavedReport;
 use super::shell::{command, quote};
-use super::shrink::default_output;
+use super::test_process;
 use super::time_limit::Allowance;
+use super::units::wall_time;
 use crate::report::files::{save_if_new, unused_path};
 use crate::report::run::setup::{RunSetup, drawn_settings};
 use crate::report::terminal::plural;
@@ -341,7 +340,7 @@ fn shrink_failure(
         return Ok((None, Some(why)));
     }
     let is_late = || deadline.is_some_and(|deadline| Instant::now() >= deadline);
-    let more_time = if check::is_test() { "`.shrink(…)`" } else { "--shrink-time" };
+    let more_time = if test_process::is_test() { "`.shrink(…)`" } else { "--shrink-time" };
     let too_late = format!("the time limit for shrinking was reached; raise it with {more_time}");
     // The failure is reproducible, but a scenario file cannot express everything, such as where each client is placed.
     let Ok(shrunk) = shrink::shrink_with_jobs(job.runner, reproducer, budget, jobs, (stop, listener)) else {

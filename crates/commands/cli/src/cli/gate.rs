@@ -22,6 +22,7 @@ use super::progress::Progress;
 use super::scenario_campaign::{Ended, ScenarioCampaign, all_cores, scenario_path};
 use super::scenario_files::{check_is_scenario, files, note_built_in, note_origin, note_roles};
 use super::shard;
+use super::units::wall_time;
 use crate::report::campaign::{explored, text};
 use crate::report::terminal::{count, plural};
 use crate::sweep::is_sweep;
@@ -35,7 +36,6 @@ use seedstorm_explore as explore;
 
 use seedstorm_base::rng::Seed;
 use seedstorm_base::suggest::unknown_name;
-use seedstorm_base::time::Span;
 use seedstorm_kernel::runner::absent_engine;
 use seedstorm_kernel::scenario::{Document, ScenarioError};
 
@@ -109,15 +109,6 @@ pub(super) struct Args {
     failure_args: FailureArgs,
     #[command(flatten)]
     pub(super) outputs: CiOutput,
-}
-
-/// Parses a wall time, which is written in the same way as a virtual time.
-pub(super) fn wall_time(text: &str) -> Result<Duration, String> {
-    let span: Span = text.parse().map_err(|error| format!("{error}"))?;
-    if span == Span::ZERO {
-        return Err("the time must be longer than zero".to_owned());
-    }
-    Ok(Duration::from_nanos(span.0))
 }
 
 /// Checks that there are `count` seeds from this one on, and at least one for each shard.

@@ -14,8 +14,8 @@ use clap::ValueEnum;
 use super::console::Console;
 use super::error::CliError;
 use super::exit::Exit;
-use super::gate::wall_time;
 use super::run_output::check_overwrite;
+use super::units::{parse_size, wall_time};
 use crate::report::files::is_same_file;
 use judge::Judge;
 use seedstorm_base::atomic_file::parent_directory;
@@ -180,20 +180,6 @@ fn read_table(path: &Path) -> Result<Table, CliError> {
     Table::parse(&text).map_err(|error| CliError::input(format!("{}: {error}", path.display())))
 }
 
-/// A number of bytes with its unit.
-pub(super) fn parse_size(text: &str) -> Result<usize, String> {
-    let unit = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
-    let (number, unit) = text.split_at(unit);
-    let bytes = match unit {
-        "KiB" => 1 << 10,
-        "MiB" => 1 << 20,
-        "GiB" => 1 << 30,
-        _ => return Err("a size is a whole number of KiB, MiB or GiB, such as 512MiB".to_owned()),
-    };
-    let number: usize = number.parse().map_err(|_| "a size begins with a whole number, such as 512MiB".to_owned())?;
-    number.checked_mul(bytes).ok_or_else(|| "the size is too large".to_owned())
-}
-
 pub(super) fn execute(args: &Args, console: &mut Console) -> Result<Exit, CliError> {
     let source = if args.is_stdin() { "stdin".to_owned() } else { args.file.display().to_string() };
     args.check()?;
@@ -259,19 +245,5 @@ impl Args {
             return Err(CliError::input("--explain: this is the history itself; choose another file"));
         }
         check_overwrite(path, "--explain", self.force)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn sizes_need_a_unit() {
-        assert_eq!(parse_size("512MiB"), Ok(512 << 20));
-        assert_eq!(parse_size("1KiB"), Ok(1024));
-        for wrong in ["", "512", "MiB", "1.5GiB", "-1MiB", "99999999999999999999GiB", "18014398509481984GiB"] {
-            assert!(parse_size(wrong).is_err(), "{wrong}");
-        }
     }
 }

@@ -6,8 +6,8 @@ use std::time::Duration;
 use super::console::Console;
 use super::error::CliError;
 use super::exit::Exit;
-use super::gate::wall_time;
 use super::heartbeat;
+use super::units::wall_time;
 use crate::report::terminal::{Table, TextReport, TextStyle, count, plural, visible};
 use seedstorm_image::Listed;
 

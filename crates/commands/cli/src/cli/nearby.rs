@@ -3,8 +3,8 @@
 use std::time::{Duration, Instant};
 
 use super::error::CliError;
-use super::gate::wall_time;
 use super::run_request::RunRequest;
+use super::units::wall_time;
 use crate::report::run::replay_diff::has_same_verdict;
 use seedstorm_base::rng::{Seed, Seeds};
 use seedstorm_campaign::runner::{RunOptions, RunResult};

@@ -11,8 +11,8 @@ use seedstorm_campaign::shrink::{self, ShrinkError};
 use super::error::CliError;
 use super::failed_tests::FailedTests;
 use super::failure_files::{Saved, save_shrunk};
+use super::reproducer_file::default_output;
 use super::shell::{command, quote};
-use super::shrink::default_output;
 
 impl FailedTests<'_> {
     /// Shrinks the violations of broken calls, and then the tests that can pass. `saved` has their reproducers.

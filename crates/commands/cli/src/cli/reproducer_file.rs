@@ -174,3 +174,15 @@ pub(super) fn reproducer_of(
         environment: runner.environment_of(digest),
     }
 }
+
+/// The default path of the shrunk scenario.
+pub(super) fn default_output(reproducer: &Path) -> PathBuf {
+    with_ending(reproducer, ".shrunk.json")
+}
+
+/// The path of a reproducer, with another suffix.
+pub(super) fn with_ending(reproducer: &Path, ending: &str) -> PathBuf {
+    let name = reproducer.file_name().and_then(|name| name.to_str()).unwrap_or("run.json");
+    let name = name.strip_suffix(REPRODUCER_SUFFIX).or_else(|| name.strip_suffix(".json")).unwrap_or(name);
+    reproducer.with_file_name(format!("{name}{ending}"))
+}

@@ -7,7 +7,6 @@ use std::sync::atomic::Ordering;
 use std::thread;
 use std::time::Duration;
 
-use super::check;
 use super::digests;
 use super::early_findings::EarlyFindings;
 use super::enumeration::Enumeration;
@@ -16,6 +15,7 @@ use super::failed_tests::FailedTests;
 use super::failure_files::{FailureArgs, Saved};
 use super::interrupt;
 use super::progress::Progress;
+use super::test_process;
 use super::time_limit::TimeLimit;
 use crate::report::terminal::plural;
 use seedstorm_base::rng::Seed;
@@ -71,7 +71,7 @@ impl ScenarioCampaign<'_> {
         let guided = self.is_guided.then(|| GuidedSearch::of(job, Seed(self.options.seeds.start))).flatten();
         let early = EarlyFindings::new((job, guided.as_ref()), self.failures, progress, limit, accepted);
         // A test harness may be unable to start another process.
-        let place = if job.is_expensive() && !check::is_test() { Recheck::InSubprocess } else { Recheck::Here };
+        let place = if job.is_expensive() && !test_process::is_test() { Recheck::InSubprocess } else { Recheck::Here };
         let run = |options: &CampaignOptions| {
             campaign::run_rechecking((job, guided.as_ref()), options, place, (stop, &early))
         };

@@ -1,18 +1,18 @@
 //! Commands in the form in which they are typed into a shell.
 
-use super::check;
+use super::test_process;
 
 /// The command with these arguments, as the user can copy it: with the program's name as it was called, or with the
 /// test that is running.
 pub(super) fn command(arguments: &str) -> String {
-    let variable = || format!("{}={}", check::VARIABLE, quote(arguments));
-    if let Some(test) = check::running_test() {
+    let variable = || format!("{}={}", test_process::VARIABLE, quote(arguments));
+    if let Some(test) = test_process::running_test() {
         let package = std::env::var("CARGO_PKG_NAME").map_or_else(|_| String::new(), |name| format!(" -p {name}"));
         return format!("{} cargo test{package} {} -- --exact --include-ignored", variable(), quote(&test));
     }
     let name = std::env::args_os().next().map(|name| name.to_string_lossy().into_owned());
     let name = quote(&name.filter(|name| !name.is_empty()).unwrap_or_else(|| "seedstorm".to_owned()));
-    if check::is_test() { format!("{} {name}", variable()) } else { format!("{name} {arguments}") }
+    if test_process::is_test() { format!("{} {name}", variable()) } else { format!("{name} {arguments}") }
 }
 
 /// Quotes a word if a shell would not read it as one word.

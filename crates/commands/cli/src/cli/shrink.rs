@@ -14,6 +14,7 @@ use super::exit::Exit;
 use super::interrupt;
 use super::pending_files;
 use super::replay;
+use super::reproducer_file::default_output;
 use super::run_output::check_overwrite;
 use super::saved_report::SavedReport;
 use super::scenario_campaign::all_cores;
@@ -21,7 +22,7 @@ use super::shell::{command, quote};
 use super::spinner::Spinner;
 use super::stop_timer::StopTimer;
 use crate::report;
-use crate::report::files::{REPRODUCER_SUFFIX, is_same_file};
+use crate::report::files::is_same_file;
 use crate::report::run::chance_chart;
 use crate::report::terminal::{TextReport, TextStyle, plural};
 use seedstorm_base::atomic_file::write_atomically;
@@ -243,18 +244,6 @@ impl Args {
         check_overwrite(out, "--out", self.force)?;
         temporary_file_in(folder).map(drop).map_err(|error| CliError::unwritable(out, &error))
     }
-}
-
-/// The default path of the shrunk scenario.
-pub(super) fn default_output(reproducer: &Path) -> PathBuf {
-    with_ending(reproducer, ".shrunk.json")
-}
-
-/// The path of a reproducer, with another suffix.
-pub(super) fn with_ending(reproducer: &Path, ending: &str) -> PathBuf {
-    let name = reproducer.file_name().and_then(|name| name.to_str()).unwrap_or("run.json");
-    let name = name.strip_suffix(REPRODUCER_SUFFIX).or_else(|| name.strip_suffix(".json")).unwrap_or(name);
-    reproducer.with_file_name(format!("{name}{ending}"))
 }
 
 fn shrink_error(file: &Path, reproducer: &Reproducer, error: &ShrinkError) -> CliError {

@@ -22,13 +22,14 @@ use super::error::CliError;
 use super::exit::Exit;
 use super::failure_files::FailureArgs;
 use super::fault_level::FaultLevelArgs;
-use super::gate::{self, COMPOSE_TIME, RECHECK_EVERY, UNLIMITED, wall_time};
+use super::gate::{self, COMPOSE_TIME, RECHECK_EVERY, UNLIMITED};
 use super::heartbeat::Task;
 use super::progress::Progress;
 use super::scenario_campaign::{Ended, ScenarioCampaign, all_cores, scenario_path};
 use super::scenario_files::{note_origin, note_roles};
 use super::shell::command;
 use super::suite_args::SuiteArgs;
+use super::units::wall_time;
 use super::{corpus, interrupt, shard};
 use crate::report::campaign::text;
 
