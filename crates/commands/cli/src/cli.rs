@@ -1,79 +1,12 @@
 //! The command line. A program gets all commands for its own protocols with
 //! `fn main() -> ExitCode { seedstorm::cli::run(&[ProtocolRunner::<MyProtocol>::NEW]) }`.
 //!
-//! Each command has its own file. Only this layer prints: reports go to standard output, notes and errors to standard
-//! error. The text of reports comes from [`report`](crate::report).
+//! Reports go to standard output, and notes and errors to standard error. The text of reports comes from
+//! [`report`](crate::report).
 
-mod accept_args;
-mod browser;
-mod bugs;
-mod captures;
 mod check;
-mod checker;
-mod ci_output;
-mod completions;
-mod console;
-mod corpus;
-mod crashes;
-mod digests;
-mod early_findings;
-mod enumeration;
-mod error;
-mod exit;
-mod explore;
-mod failed_tests;
-mod failure_files;
-mod fault_level;
-mod file_systems;
 mod first_steps;
-mod gate;
-mod guide;
-mod heartbeat;
 mod help;
-mod history;
-#[cfg(all(feature = "images", target_os = "linux", target_arch = "x86_64"))]
-mod images;
-mod init;
-mod interrupt;
-mod list;
-mod maelstrom;
-mod merge;
-mod missing_variables;
-mod nearby;
-mod new;
-mod only;
-#[cfg(all(feature = "images", target_os = "linux", target_arch = "x86_64"))]
-mod pack;
-mod pending_files;
-mod progress;
-mod recording;
-mod regression_files;
-mod replay;
-mod reproducer_file;
-mod run;
-mod run_output;
-mod run_page;
-mod run_request;
-mod saved_report;
-mod scenario_campaign;
-mod scenario_files;
-mod schema;
-mod shard;
-mod shell;
-mod shrink;
-mod skill;
-mod spinner;
-mod stop_timer;
-mod stored_call;
-mod suite_args;
-mod sweep;
-mod sweep_files;
-mod test;
-mod test_process;
-mod ticker;
-mod time_limit;
-mod units;
-mod visit;
 
 use std::ffi::OsString;
 use std::process::ExitCode;
@@ -81,9 +14,16 @@ use std::time::Duration;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
-use console::Console;
-use error::CliError;
-pub use exit::Exit;
+use crate::commands::{
+    bugs, completions, crashes, digests, explore, gate, guide, history, init, list, maelstrom, merge, new, replay, run,
+    schema, shrink, skill, sweep, test,
+};
+#[cfg(all(feature = "images", target_os = "linux", target_arch = "x86_64"))]
+use crate::commands::{images, pack};
+use crate::terminal::console::Console;
+use crate::terminal::error::CliError;
+pub use crate::terminal::exit::Exit;
+use crate::terminal::{heartbeat, interrupt};
 use seedstorm_campaign::revision;
 use seedstorm_campaign::runner::Runner;
 use seedstorm_campaign::shipped;

@@ -5,6 +5,9 @@
 
 pub mod check;
 pub mod cli;
+mod commands;
 pub mod kill;
+mod pipeline;
 pub mod report;
 pub mod sweep;
+mod terminal;

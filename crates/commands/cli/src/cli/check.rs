@@ -11,18 +11,18 @@ use std::path::{Path, PathBuf};
 
 use std::{env, io};
 
-use super::error::CliError;
-use super::explore::ModelRun;
-use super::failure_files::FailureArgs;
-use super::gate::RECHECK_EVERY;
-use super::progress::Progress;
 use super::run_command;
-use super::scenario_campaign::{Ended, ScenarioCampaign, all_cores};
-use super::test_process::{self, VARIABLE};
 use crate::check::Check;
+use crate::commands::explore::ModelRun;
+use crate::commands::gate::RECHECK_EVERY;
+use crate::pipeline::failure_files::FailureArgs;
+use crate::pipeline::scenario_campaign::{Ended, ScenarioCampaign, all_cores};
 use crate::report::TextFormat;
 use crate::report::campaign::text::{scenario_details, scenario_summary};
 use crate::report::terminal::visible;
+use crate::terminal::error::CliError;
+use crate::terminal::progress::Progress;
+use crate::terminal::test_process::{self, VARIABLE};
 use seedstorm_campaign::campaign::{
     CampaignOptions, CampaignVerdict, Explored, Job, RecheckSample, ScenarioResults, Tally,
 };

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
-use super::shell::{command, quote};
+use crate::terminal::shell::{command, quote};
 use seedstorm_base::suggest::closest_name;
 use seedstorm_campaign::shipped;
 

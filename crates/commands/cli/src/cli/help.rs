@@ -1,6 +1,6 @@
 //! The main page of the help, which groups the commands by task.
 
-use super::exit;
+use crate::terminal::exit;
 
 /// The commands of each group, with summaries that fit into 80 columns.
 const GROUPS: &[(&str, &[(&str, &str)])] = &[

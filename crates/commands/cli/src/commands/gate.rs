@@ -1,0 +1,502 @@
+//! `gate`: runs many seeds of many scenarios, for CI.
+
+use std::collections::BTreeSet;
+use std::num::NonZeroUsize;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+
+use super::explore::ModelRun;
+use crate::pipeline::ci_output::CiOutput;
+use crate::pipeline::corpus;
+use crate::pipeline::failure_files::FailureArgs;
+use crate::pipeline::fault_level::FaultLevelArgs;
+use crate::pipeline::only::OnlyArgs;
+use crate::pipeline::scenario_campaign::{Ended, ScenarioCampaign, all_cores, scenario_path};
+use crate::pipeline::scenario_files::{check_is_scenario, files, note_built_in, note_origin, note_roles};
+use crate::pipeline::shard;
+use crate::report::campaign::{explored, text};
+use crate::report::terminal::{count, plural};
+use crate::sweep::is_sweep;
+use crate::terminal::browser;
+use crate::terminal::console::Console;
+use crate::terminal::error::{CliError, ErrorLocation};
+use crate::terminal::exit::Exit;
+use crate::terminal::interrupt;
+use crate::terminal::progress::Progress;
+use crate::terminal::units::wall_time;
+use seedstorm_campaign::campaign::{
+    CampaignOptions, CampaignVerdict, Frequencies, Job, RecheckSample, Results, ScenarioResults, Shard, UnusableFile,
+};
+use seedstorm_campaign::runner::Runner;
+use seedstorm_campaign::shipped;
+use seedstorm_compose as compose;
+use seedstorm_explore as explore;
+
+use seedstorm_base::rng::Seed;
+use seedstorm_base::suggest::unknown_name;
+use seedstorm_kernel::runner::absent_engine;
+use seedstorm_kernel::scenario::{Document, ScenarioError};
+
+/// Search for bugs by running many seeds of one or more scenarios
+///
+/// The gate fails if a property is violated, if a run panics, or if two runs of one seed differ. It also fails if a
+/// pass is vacuous, which means that the runs tested too little: a configured fault never took effect, a property was
+/// never evaluated or never had a verdict, one kind of operation never succeeded, or a required event never happened.
+///
+/// The result of a seed does not depend on the number of cores. A scenario with an "explore" field is model checked
+/// instead of being run with seeds; with --shard, the first shard does this.
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    /// Scenario files, Compose files, directories, or built-in scenarios such as raft and scenarios/raft (see `list
+    /// scenarios`)
+    #[arg(value_name = "SCENARIO", required_unless_present = "corpus")]
+    paths: Vec<PathBuf>,
+    /// Number of seeds per scenario [default: 1000, or as many as --for allows; a Compose file runs for 5min]
+    #[arg(long, value_name = "N")]
+    seeds: Option<u64>,
+    /// First seed
+    #[arg(long, value_name = "SEED", default_value_t = 0)]
+    from: u64,
+    /// Stop after this much real time, such as 5min, and report how many seeds were run. At least one run finishes
+    #[arg(long = "for", value_name = "TIME", value_parser = wall_time, conflicts_with = "shard")]
+    time: Option<Duration>,
+    /// Turn off the guided search. By default, a gate of unmodified binaries or tokio services that has only a time
+    /// limit spends half of the time on branches of earlier runs
+    #[arg(long)]
+    no_guided_search: bool,
+    /// Stop a scenario at its first failing seed
+    #[arg(long)]
+    fail_fast: bool,
+    /// Stop a scenario after this many failing seeds; checked after 50, 100, 200, 400, … seeds
+    #[arg(long, value_name = "N")]
+    max_failures: Option<u64>,
+    /// Number of parallel runs [default: number of cores]
+    #[arg(long, value_name = "N")]
+    jobs: Option<NonZeroUsize>,
+    /// Run only shard I of N, such as 2/4; `merge` combines the results of all shards
+    ///
+    /// `auto` reads both numbers from the environment variables of Slurm, Kubernetes, AWS Batch, GitLab or Buildkite.
+    /// `auto/4` reads only the shard number from them.
+    #[arg(long, value_name = "I/N", value_parser = shard::parse)]
+    shard: Option<Shard>,
+    /// Check determinism by repeating one in N runs in another process; 0 turns the check off. Except with unmodified
+    /// binaries, runs are also repeated in this process
+    #[arg(long, alias = "twice", value_name = "N", default_value_t = RECHECK_EVERY)]
+    recheck_every: u64,
+    /// Record how often each situation occurs, such as a fault taking effect, as a baseline for later gates
+    ///
+    /// The frequencies are written to frequencies.jsonl in the directory of the scenarios. This needs at least 1,000
+    /// seeds, or the "max_seeds" of a scenario. Only scenarios that hold are recorded.
+    #[arg(long, conflicts_with_all = ["shard", "bug", "fail_fast", "max_failures", "time"])]
+    save_frequencies: bool,
+    /// Inject this bug, and run only scenarios whose protocol has it
+    #[arg(long, value_name = "NAME")]
+    bug: Option<String>,
+    #[command(flatten)]
+    only: OnlyArgs,
+    #[command(flatten)]
+    faults: FaultLevelArgs,
+    /// Directory of regression tests: saved reproducers and shrunk scenarios. They run first, and the report shows
+    /// which of them still fail
+    #[arg(long, value_name = "DIR")]
+    corpus: Option<PathBuf>,
+    /// Open the HTML report of the first finding in a browser
+    #[arg(long, conflicts_with = "no_reports")]
+    open: bool,
+    #[command(flatten)]
+    failure_args: FailureArgs,
+    #[command(flatten)]
+    pub(crate) outputs: CiOutput,
+}
+
+/// Checks that there are `count` seeds from this one on, and at least one for each shard.
+pub(crate) fn check_seeds(from: u64, count: u64, shard: Option<Shard>) -> Result<(), CliError> {
+    let message = match shard {
+        _ if count == 0 => "--seeds must be at least 1".to_owned(),
+        _ if from.checked_add(count).is_none() => format!("--from: there are not enough seeds after {from}"),
+        Some(Shard { of, .. }) if of > count => {
+            format!("--shard: {of} shards need at least as many seeds, not {count}")
+        }
+        _ => return Ok(()),
+    };
+    Err(CliError::input(message))
+}
+
+const DEFAULT_SEEDS: u64 = 1_000;
+
+/// How long a Compose file runs if no option limits it.
+pub(crate) const COMPOSE_TIME: Duration = Duration::from_secs(300);
+
+/// More seeds than can ever run.
+pub(crate) const UNLIMITED: u64 = u64::MAX / 4;
+
+/// One in this many runs is repeated.
+pub(crate) const RECHECK_EVERY: u64 = 100;
+
+pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
+    let started = Instant::now();
+    args.check(runners)?;
+    args.outputs.check()?;
+    args.failure_args.check()?;
+    args.shard.iter().for_each(|shard| console.print_note(&format!("shard {shard}")));
+    note_built_in(&args.paths, console);
+    let Selection { jobs, mut unusable, skipped, sweeps, models_elsewhere } = args.select(runners, console);
+    skipped.iter().for_each(|it| console.print_note(&format!("skipped: {}: {}", it.file, it.error)));
+    for file in &models_elsewhere {
+        console.print_note(&format!("skipped: {file}: the first shard model checks it"));
+    }
+    if !sweeps.is_empty() {
+        console.print_note(&format!("left out, because `sweep` runs them: {}", sweeps.join(", ")));
+    }
+    if jobs.is_empty() && unusable.len() == 1 && args.corpus.is_none() {
+        return Err(CliError { origin: ErrorLocation::Elsewhere, ..unusable.remove(0).1 });
+    }
+    let unusable: Vec<_> =
+        unusable.into_iter().map(|(file, it)| UnusableFile { file, error: it.in_one_line() }).collect();
+    let has_none = jobs.is_empty() && unusable.is_empty() && skipped.is_empty() && models_elsewhere.is_empty();
+    if let Some(bug) = args.bug.as_ref().filter(|_| has_none) {
+        return Err(CliError::input(format!("--bug: none of these protocols has the bug {bug:?} (see `list bugs`)")));
+    }
+    for job in &jobs {
+        let time = args.own_time(job).map(|_| "the gate runs for 5min; change that with --seeds or --for".to_owned());
+        for note in job.doubts().into_iter().chain(job.given_up()).chain(time) {
+            console.print_note(&format!("{}: {note}", scenario_path(job)));
+        }
+    }
+    let corpus = args
+        .corpus
+        .as_deref()
+        .map(|folder| corpus::run(folder, (args.jobs, &args.failure_args), runners, console))
+        .transpose()?;
+    let interrupted = interrupt::stop_flag().load(Ordering::Relaxed);
+    let mut campaign = Campaign { args, started, scenarios: Vec::new(), unusable, interrupted };
+    campaign.run_all(&jobs, console);
+    let Campaign { scenarios, unusable, interrupted, .. } = campaign;
+    let mut results = Results::new(scenarios, unusable, interrupted);
+    (results.corpus, results.skipped) = (corpus.unwrap_or_default(), skipped);
+    results.all_skipped =
+        jobs.is_empty() && !args.paths.is_empty() && results.unusable.is_empty() && models_elsewhere.is_empty();
+    let mut findings = results.scenarios.iter().flat_map(|scenario| &scenario.tally.findings);
+    match findings.find_map(|finding| finding.kept.as_ref()?.report.as_ref()) {
+        _ if !args.open => {}
+        Some(page) => browser::open(Path::new(page), console),
+        None => console.print_note("--open: no finding has an HTML report; `run --open` shows the report of any run"),
+    }
+    report(&args.outputs, results, console)
+}
+
+/// Prints the results of a campaign, and writes the requested files. Returns the exit code.
+pub(crate) fn report(outputs: &CiOutput, mut results: Results, console: &mut Console) -> Result<Exit, CliError> {
+    let exit = if results.interrupted { Exit::Interrupted } else { Exit::from(results.verdict()) };
+    results.exit_code = exit.code();
+    let written = outputs.write(&results, console);
+    console.print(&text::campaign_table(&results, console.format()));
+    if console.is_json() {
+        console.print_json(&results);
+    }
+    written.map(|()| exit)
+}
+
+impl From<CampaignVerdict> for Exit {
+    fn from(verdict: CampaignVerdict) -> Self {
+        match verdict {
+            CampaignVerdict::Panicked => Self::Panicked,
+            CampaignVerdict::UnusableFile => Self::Input,
+            CampaignVerdict::Differed => Self::Nondeterministic,
+            CampaignVerdict::Safety => Self::Safety,
+            CampaignVerdict::Liveness => Self::Liveness,
+            CampaignVerdict::Vacuous => Self::Vacuous,
+            CampaignVerdict::Endless => Self::Unknown,
+            CampaignVerdict::Holds => Self::Holds,
+        }
+    }
+}
+
+impl Args {
+    /// Whether a scenario defines this bug itself.
+    fn defines(&self, bug: &str) -> bool {
+        self.documents().any(|document| document.value()["params"]["bugs"].get(bug).is_some())
+    }
+
+    /// The files that can be read.
+    fn documents(&self) -> impl Iterator<Item = Document> {
+        files(&self.paths, None).into_iter().flatten().flat_map(|file| shipped::load_only(&file, &self.only.services))
+    }
+
+    /// Rejects invalid and contradictory options before anything runs.
+    fn check(&self, runners: &[&dyn Runner]) -> Result<(), CliError> {
+        check_seeds(self.from, self.count(), self.shard)?;
+        if self.save_frequencies && self.count() < DEFAULT_SEEDS {
+            return Err(CliError::input("--save-frequencies: reliable frequencies need at least 1,000 seeds"));
+        }
+        if self.paths.is_empty() && !self.only.services.is_empty() {
+            return Err(CliError::input("--only needs a Compose file; the files of a corpus keep their own services"));
+        }
+        if self.max_failures == Some(0) {
+            return Err(CliError::input("--max-failures must be at least 1"));
+        }
+        if self.fail_fast && self.max_failures.is_some() {
+            return Err(CliError::input("--fail-fast and --max-failures cannot be combined"));
+        }
+        let bugs = || runners.iter().flat_map(|runner| runner.bugs()).map(|bug| bug.name);
+        match &self.bug {
+            Some(bug) if !bugs().any(|known| known == bug) && !self.defines(bug) => {
+                let protocols: BTreeSet<String> =
+                    self.documents().filter_map(|it| it.protocol().map(str::to_owned)).collect();
+                let meant = runners.iter().filter(|runner| protocols.is_empty() || protocols.contains(runner.name()));
+                let known: BTreeSet<&str> = meant.flat_map(|runner| runner.bugs()).map(|bug| bug.name).collect();
+                Err(CliError::input(unknown_name(&format!("--bug: unknown bug {bug:?}"), bug, known)))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn count(&self) -> u64 {
+        match (self.seeds, self.time) {
+            (Some(seeds), _) => seeds,
+            (None, None) => DEFAULT_SEEDS,
+            (None, Some(_)) => UNLIMITED,
+        }
+    }
+
+    /// The time for which this scenario runs because no option limits it.
+    fn own_time(&self, job: &Job<'_>) -> Option<Duration> {
+        let is_compose = job.document.origin().is_some_and(|origin| origin.is_compose);
+        (is_compose && self.seeds.is_none() && self.time.is_none()).then_some(COMPOSE_TIME)
+    }
+
+    /// The seeds of this scenario that all shards run together.
+    fn all_seeds_of(&self, job: &Job<'_>) -> Range<u64> {
+        let count = self.own_time(job).map_or(self.count(), |_| UNLIMITED);
+        self.from..self.from.saturating_add(count.min(job.max_seeds().unwrap_or(u64::MAX)))
+    }
+
+    /// The seeds of this scenario that this shard runs.
+    fn seeds_of(&self, job: &Job<'_>) -> Range<u64> {
+        if job.is_model() {
+            return 0..0;
+        }
+        let all = self.all_seeds_of(job);
+        self.shard.map_or(all.clone(), |shard| shard.part_of(all))
+    }
+
+    /// The requested seeds, or `None` if only `--for` limits their number.
+    fn requested_seeds(&self, job: &Job<'_>) -> Option<Range<u64>> {
+        (self.seeds.is_some() || self.time.or(self.own_time(job)).is_none()).then(|| self.all_seeds_of(job))
+    }
+
+    /// Loads all files that the paths stand for.
+    fn select<'e>(&self, runners: &[&'e dyn Runner], console: &Console) -> Selection<'e> {
+        let mut all = Selection::default();
+        for found in files(&self.paths, Some(self.failure_args.folder())) {
+            let loaded = found.map_err(|it| (it.file, CliError::input(it.error))).and_then(|path| {
+                let file = path.display().to_string();
+                Ok((self.job(&path, runners, console).map_err(|error| (file.clone(), error))?, file))
+            });
+            match loaded {
+                Ok((Loaded::Job(job), _)) => all.jobs.push(*job),
+                Ok((Loaded::Skipped(error), file)) => all.skipped.push(UnusableFile { file, error }),
+                Ok((Loaded::InFirstShard, file)) => all.models_elsewhere.push(file),
+                Ok((Loaded::Sweep, file)) => all.sweeps.push(file),
+                Ok((Loaded::WithoutBug, _)) => {}
+                Err(error) => all.unusable.push(error),
+            }
+        }
+        all
+    }
+
+    /// Loads a scenario.
+    fn job<'e>(&self, file: &Path, runners: &[&'e dyn Runner], console: &Console) -> Result<Loaded<'e>, CliError> {
+        let is_named =
+            self.paths.iter().any(|path| path == file || compose::file_in(path).is_some_and(|it| it == file));
+        let mut document = shipped::load_only(file, &self.only.services)?;
+        if is_sweep(&document) && !is_named && document.value().get("cells").is_none() {
+            return Ok(Loaded::Sweep);
+        }
+        check_is_scenario(&document)?;
+        shipped::check_only(&document, &self.only.services)?;
+        if self.save_frequencies && shipped::scenario(file).is_some() {
+            let message = "it is built in, so its frequencies cannot be saved; `new` copies it to a file";
+            return Err(document.add_place(ScenarioError::new("", message)).into());
+        }
+        if let Some(why) = absent_engine(runners, &document).filter(|_| !is_named) {
+            return Ok(Loaded::Skipped(why.to_owned()));
+        }
+        if let Some(bug) = &self.bug {
+            let protocol = runners.iter().find(|runner| Some(runner.name()) == document.protocol());
+            let is_own = document.value()["params"]["bugs"].get(bug).is_some();
+            if !is_own && protocol.is_some_and(|protocol| protocol.bugs().iter().all(|known| known.name != bug)) {
+                return Ok(Loaded::WithoutBug);
+            }
+            document.inject_bug(bug);
+        }
+        note_origin(&document, console);
+        self.faults.apply(&mut document)?;
+        let job = Job::new(runners, document)?;
+        if job.is_model() {
+            job.model()?;
+            if self.shard.is_some_and(|shard| shard.number > 1) {
+                return Ok(Loaded::InFirstShard);
+            }
+        }
+        if self.own_time(&job).is_some() && (self.shard.is_some() || self.save_frequencies) {
+            return Err(CliError::input(format!(
+                "{}: a Compose file needs --seeds with --shard or --save-frequencies",
+                file.display()
+            )));
+        }
+        match job.missing() {
+            // The trial run of an application shows whether it starts.
+            None if job.document.origin().is_some_and(|origin| origin.is_compose) => {
+                note_roles(&job.document, &job.prepare(Seed(self.from))?.0, console);
+            }
+            None => {}
+            Some(_) if is_named => return Err(job.all_missing().into()),
+            Some(why) => return Ok(Loaded::Skipped(why)),
+        }
+        Ok(Loaded::Job(Box::new(job)))
+    }
+}
+
+/// What a file in a campaign is.
+enum Loaded<'e> {
+    Job(Box<Job<'e>>),
+    /// This machine can't run it, for this reason.
+    Skipped(String),
+    /// A model, which another shard explores.
+    InFirstShard,
+    /// A sweep in a directory.
+    Sweep,
+    /// A scenario whose protocol does not have the bug to inject.
+    WithoutBug,
+}
+
+/// The files of a campaign.
+#[derive(Default)]
+struct Selection<'e> {
+    /// The scenarios, in the order of their paths.
+    jobs: Vec<Job<'e>>,
+    /// The files that cannot run, with their errors.
+    unusable: Vec<(String, CliError)>,
+    /// The scenarios that this machine cannot run.
+    skipped: Vec<UnusableFile>,
+    sweeps: Vec<String>,
+    /// The scenarios that another shard explores.
+    models_elsewhere: Vec<String>,
+}
+
+/// A running campaign.
+struct Campaign<'a> {
+    args: &'a Args,
+    started: Instant,
+    scenarios: Vec<ScenarioResults>,
+    unusable: Vec<UnusableFile>,
+    interrupted: bool,
+}
+
+impl Campaign<'_> {
+    fn run_all(&mut self, jobs: &[Job<'_>], console: &mut Console) {
+        let each = jobs.iter().map(|job| self.args.seeds_of(job)).map(|seeds| seeds.end - seeds.start);
+        let is_counted = jobs.iter().all(|job| self.args.requested_seeds(job).is_some());
+        let progress = Progress::over(is_counted.then(|| each.sum()));
+        for (n, job) in jobs.iter().enumerate() {
+            if self.interrupted {
+                break;
+            }
+            let Some(results) = self.run_scenario(job, jobs.len() - n, &progress, console) else { continue };
+            let seeds = self.args.seeds_of(job);
+            progress.with_bar_hidden(|| {
+                self.print_progress(&results, &seeds, jobs.len() == 1, console);
+                self.print_baseline(job, &results, console);
+            });
+            self.scenarios.push(results);
+        }
+        progress.finish();
+    }
+
+    fn run_scenario(
+        &mut self,
+        job: &Job<'_>,
+        left: usize,
+        progress: &Progress,
+        console: &Console,
+    ) -> Option<ScenarioResults> {
+        let args = self.args;
+        // The remaining scenarios share the remaining time equally.
+        let time =
+            args.time.map(|time| time.saturating_sub(self.started.elapsed()) / u32::try_from(left).unwrap_or(u32::MAX));
+        let time = time.or(args.own_time(job));
+        let jobs = args.jobs.unwrap_or_else(all_cores);
+        let campaign = ScenarioCampaign {
+            options: CampaignOptions {
+                seeds: args.seeds_of(job),
+                jobs,
+                fail_fast: args.fail_fast,
+                max_failures: args.max_failures,
+                deadline: time.map(|time| Instant::now() + time),
+                sample: RecheckSample { one_in: args.recheck_every, first: args.from },
+            },
+            asked: args.requested_seeds(job),
+            bug: args.bug.as_deref(),
+            only: &args.only.services,
+            is_shard: args.shard.is_some(),
+            is_guided: time.is_some() && args.seeds.is_none() && !args.no_guided_search,
+            time_limit: time.filter(|_| args.time.is_some() && job.is_expensive()),
+            saves_frequencies: args.save_frequencies,
+            failures: &args.failure_args,
+        };
+        let ended = if job.is_model() {
+            let options = explore::Options { jobs, time, ..explore::Options::default() };
+            let note = |note: &str| {
+                progress.with_bar_hidden(|| console.print_note(&format!("{}: {note}", scenario_path(job))));
+            };
+            ModelRun { options, bug: campaign.bug, failures: campaign.failures }.run(job, progress, &note)
+        } else {
+            Ok(campaign.run(job, progress, |_| ()))
+        };
+        // Its results are kept, and the other scenarios still run.
+        let unusable = |CliError { message: error, .. }| UnusableFile { file: scenario_path(job), error };
+        let Ended { results, errors, interrupted } = ended.map_err(|error| self.unusable.push(unusable(error))).ok()?;
+        self.unusable.extend(errors.into_iter().map(unusable));
+        self.interrupted |= interrupted;
+        Some(results)
+    }
+
+    /// Says what became of the frequencies that are usual for a scenario.
+    fn print_baseline(&self, job: &Job<'_>, results: &ScenarioResults, console: &Console) {
+        if results.explored.is_some() {
+            return;
+        }
+        if self.args.save_frequencies {
+            let recorded = if results.verdict() == CampaignVerdict::Holds { "recorded" } else { "not recorded" };
+            console.print_note(&format!("{}: its frequencies were {recorded}", results.file));
+        } else if Frequencies::are_outdated(&job.document) {
+            let renew = "--seeds 1000 --save-frequencies";
+            console.print_note(&format!("{} has changed since its frequencies were measured ({renew})", results.file));
+        }
+    }
+
+    /// Prints the results of a finished scenario: in full if it is the only one, in one line if it passes.
+    fn print_progress(&self, results: &ScenarioResults, seeds: &Range<u64>, is_single: bool, console: &mut Console) {
+        if is_single {
+            console.print(&text::details(results, self.args.outputs.verbose, console.format()));
+        } else if results.verdict() != CampaignVerdict::Holds {
+            console.print(&text::summary(results, self.args.outputs.verbose, console.format()));
+        } else if let Some(model) = &results.explored {
+            console.print_note(&format!("{}: {}", results.file, explored::verdict(results, model)));
+        } else {
+            let runs = plural(results.tally.runs, "seed");
+            console.print_note(&format!("{}: {runs}, {} failed", results.file, count(results.tally.failures())));
+        }
+        let [runs, requested] = [results.tally.runs, seeds.end - seeds.start];
+        if runs < requested {
+            let seeds = match results.asked {
+                Some(_) => format!("{} of {}", count(runs), plural(requested, "seed")),
+                None => plural(runs, "seed"),
+            };
+            console.print_note(&format!("{}: stopped after {seeds}", results.file));
+        }
+    }
+}

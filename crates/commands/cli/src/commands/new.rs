@@ -1,0 +1,73 @@
+//! `new`: prints a scenario to edit.
+
+use crate::terminal::console::Console;
+use crate::terminal::error::CliError;
+use crate::terminal::exit::Exit;
+use seedstorm_base::suggest::unknown_name;
+use seedstorm_campaign::runner::Runner;
+use seedstorm_campaign::shipped;
+use seedstorm_kernel::scenario::FORMAT;
+
+/// Print a small scenario file to start from
+///
+/// Settings that have a default are omitted; `list protocols` and `list faults` show what you can add. Save the
+/// scenario with `seedstorm new raft > mine.json`.
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    /// Protocol, or a built-in scenario or client to copy, such as raft/flapping
+    #[arg(value_name = "NAME")]
+    protocol: String,
+}
+
+pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
+    let word = args.protocol.as_str();
+    let built_in = |name: &str| {
+        let scenario = shipped::text(&format!("scenarios/{name}.json"));
+        let scenario = scenario.map(|text| shipped::with_included_files(name, text));
+        scenario.or_else(|| {
+            shipped::text(&format!("scenarios/{name}")).filter(|_| !name.ends_with(".json")).map(str::to_owned)
+        })
+    };
+    let text = match runners.iter().find(|runner| runner.name() == word) {
+        // Installed programs have nothing in common that could be run.
+        Some(runner) => [format!("{word}/start"), format!("{word}/redis")]
+            .iter()
+            .find_map(|name| built_in(name))
+            .unwrap_or_else(|| outline(*runner)),
+        None => built_in(word).ok_or_else(|| unknown(word, runners))?,
+    };
+    console.print(&text);
+    Ok(Exit::Holds)
+}
+
+fn unknown(word: &str, runners: &[&dyn Runner]) -> CliError {
+    let folder = word.split_inclusive('/').next().filter(|folder| folder.ends_with('/'));
+    let beside = shipped::scenarios().map(|(name, _)| name).filter(|name| folder.is_some_and(|f| name.starts_with(f)));
+    let beside: Vec<&str> = beside.collect();
+    CliError::input(if beside.is_empty() {
+        unknown_name(&format!("there is no protocol {word:?}"), word, runners.iter().map(|runner| runner.name()))
+    } else {
+        unknown_name(&format!("there is no built-in scenario {word:?}"), word, beside)
+    })
+}
+
+/// A scenario of a protocol of which only the names are known.
+fn outline(runner: &dyn Runner) -> String {
+    let text = |text: &str| serde_json::Value::from(text).to_string();
+    let groups = runner.groups().iter().filter(|group| **group != "*");
+    let groups: Vec<String> = groups.map(|group| format!("{}: 3", text(group))).collect();
+    format!(
+        r#"{{
+  "seedstorm": {FORMAT},
+  "protocol": {},
+  "nodes": {{ {} }},
+  "faults": {{
+    "crash":     {{ "every": "2s", "down": ["0ms", "1s"] }},
+    "partition": {{ "every": "2s", "lasts": ["100ms", "1s"] }}
+  }}
+}}
+"#,
+        text(runner.name()),
+        groups.join(", ")
+    )
+}

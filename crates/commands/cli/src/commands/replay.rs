@@ -1,0 +1,466 @@
+//! `replay`: repeats a run, verifies it by its digest, and shows nodes at any instant.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use serde_json::Value;
+
+use crate::pipeline::checker;
+use crate::pipeline::nearby::NearbyArgs;
+use crate::pipeline::recording::Recording;
+use crate::pipeline::reproducer_file::{INSTALLED, create_reproducer};
+use crate::pipeline::run_output::RunOutput;
+use crate::pipeline::run_page::ReplayCommands;
+use crate::pipeline::run_request::RunRequest;
+use crate::pipeline::visit::VisitArgs;
+use crate::report::TextFormat;
+use crate::report::files::save_without_overwriting;
+use crate::report::run::changes::{Changes, changed_secrets};
+use crate::report::run::json::RunDocument;
+use crate::report::run::replay_diff::{self, ReplayDiff, has_same_verdict};
+use crate::report::run::setup::RunSetup;
+use crate::report::run::verdict::{self, RunVerdict, run_verdict};
+use crate::report::run::{brief, nodes, summary};
+use crate::terminal::console::Console;
+use crate::terminal::error::{CliError, ErrorLocation};
+use crate::terminal::exit::Exit;
+use crate::terminal::interrupt;
+use crate::terminal::pending_files;
+use crate::terminal::shell::{command, quote};
+use seedstorm_application::stored::{self, find_project};
+use seedstorm_campaign::formats;
+use seedstorm_campaign::runner::{RunOptions, RunResult, Runner, runner_for};
+
+use seedstorm_base::json;
+use seedstorm_base::rng::Seed;
+use seedstorm_base::time::Time;
+use seedstorm_kernel::scenario::{
+    Document, Expect, FORMAT, LoadedReproducer, Reproducer, Scenario, ScenarioError, open_settings,
+};
+use seedstorm_kernel::sim::{Ending, Outcome};
+use seedstorm_model::explain::Explanation;
+use seedstorm_model::fault::FaultEntry;
+use seedstorm_model::fault::draw;
+use seedstorm_model::process::anchor::Anchor;
+
+/// Replay a reproducer and verify that the run is identical
+///
+/// Exits like the original run: with 1 if a safety property is violated, with 3 if a liveness property is violated, and
+/// with 0 if all properties hold. Exits with 4 if the run differs from the recorded run. If unmodified binaries run
+/// differently because they or the host have changed, seedstorm reports the change, and exits with 4 only if it cannot
+/// reproduce the verdict.
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    /// Reproducer file written by a failing run
+    #[arg(value_name = "REPRODUCER")]
+    file: PathBuf,
+    /// Stop at this virtual time, such as 4.31s
+    #[arg(long, value_name = "TIME", conflicts_with_all = ["at", "action"])]
+    until: Option<Time>,
+    /// Print the state of this node, such as n3 or db, at the time of --until or at the end of the run; can be repeated
+    #[arg(long = "node", value_name = "NODE", conflicts_with = "action")]
+    nodes: Vec<String>,
+    /// Ignore fields and settings that this build does not know. This is the default for files from other versions, and
+    /// with --bisect
+    #[arg(long)]
+    ignore_unknown: bool,
+    #[command(flatten)]
+    nearby: NearbyArgs,
+    #[command(flatten)]
+    pub(crate) output: RunOutput,
+    #[command(flatten)]
+    visit: VisitArgs,
+}
+
+pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
+    if !args.ignore_unknown && !args.output.bisect {
+        refuse_unknown(&args.file, runners)?;
+    }
+    let (mut reproducer, runner, mut notes) = load_to_run(&args.file, runners, console)?;
+    let changes = Changes::since(&reproducer, runner);
+    if !changes.likely.is_empty()
+        && let Some(note) = crate::pipeline::stored_call::renew(
+            runner,
+            &mut reproducer.scenario,
+            &mut reproducer.plan,
+            args.output.bisect,
+        )?
+    {
+        console.print_note(&note);
+        notes.push(note);
+    }
+    let request = RunRequest { runner, scenario: &reproducer.scenario, plan: &reproducer.plan };
+    if args.visit.is_requested() {
+        if !changes.likely.is_empty() {
+            console.print_note(&format!("this run may differ from the recorded one: {}", changes.likely.join("; ")));
+        }
+        let violation = || Ok(reproducer.verdict.as_ref().map(|failure| failure.at));
+        return args.visit.execute(request, (&violation, reproducer.digest), &args.output, console);
+    }
+    let nodes = args.nodes.iter().map(|word| request.find_node("--node", word)).collect::<Result<_, _>>()?;
+    let _pending = pending_files::hold(runner);
+    let (traces, captures) = (args.output.open(None)?, args.output.captures(runner)?);
+    let options = RunOptions {
+        until: args.until,
+        nodes,
+        tracer: traces.tracer(),
+        traffic: true,
+        history: args.output.wants_history(),
+        inspection: captures.inspection(),
+        ..RunOptions::default()
+    };
+    let run_result =
+        args.output.record(traces, request.names(), || request.run_timed(options, console)).map_err(|mut error| {
+            if !changes.likely.is_empty() && error.exit != Exit::Interrupted {
+                error.message += &format!("; since the file was written, {}", changes.likely.join(", "));
+            }
+            error
+        })?;
+    captures.finish(console)?;
+    if let Some(until) = args.until.filter(|&until| run_result.outcome.ended_at < until) {
+        console.print_note(&format!("the run ends at {}, before {until}", run_result.outcome.ended_at));
+    }
+    compare(args, request, (&reproducer, &changes), (&run_result, notes), console)
+}
+
+/// Compares a run with its reproducer, and reports it. If a change has made the violation go, a nearby run may have it.
+fn compare(
+    args: &Args,
+    request: RunRequest<'_>,
+    (reproducer, changes): (&Reproducer, &Changes),
+    (run_result, mut notes): (&RunResult, Vec<String>),
+    console: &mut Console,
+) -> Result<Exit, CliError> {
+    let mut comparison = ReplayDiff::after(changes, reproducer, &run_result.outcome);
+    let is_lost = reproducer.verdict.is_some() && !has_same_verdict(reproducer, &run_result.outcome);
+    if is_lost && !comparison.changes.is_empty() && args.until.is_none() && !args.output.bisect {
+        console.print_note(&format!(
+            "the violation is gone, and {}; trying nearby runs: the same faults, other timing",
+            comparison.changes[0]
+        ));
+        let (runs, found) = args.nearby.search(request, reproducer)?;
+        comparison.nearby_runs = Some(runs).filter(|&runs| runs > 0);
+        if let Some((plan, found)) = found {
+            let request = RunRequest { plan: &plan, ..request };
+            let saved = save_nearby(&args.file, &request, reproducer, &found.outcome);
+            notes.push(saved.clone());
+            let diff = ReplayDiff::after(changes, reproducer, &found.outcome);
+            let comparison = ReplayDiff { nearby_runs: Some(runs), ..diff };
+            let exit = report(args, &request, (reproducer, comparison), &found, notes, console);
+            console.print_note(&saved);
+            return exit;
+        }
+    }
+    report(args, &request, (reproducer, comparison), run_result, notes, console)
+}
+
+/// Writes the reproducer of a nearby run beside the old one. Returns a note that says where, or why not.
+fn save_nearby(old_file: &Path, request: &RunRequest<'_>, old: &Reproducer, outcome: &Outcome) -> String {
+    let new = create_reproducer(request.runner, Seed(0), request.scenario, request.plan, outcome);
+    match save_without_overwriting(&Reproducer { seed: old.seed, ..new }, old_file) {
+        Ok(path) => {
+            format!("to repeat the nearby run: {}", command(&format!("replay {}", quote(&path.to_string_lossy()))))
+        }
+        Err(error) => format!("no reproducer of the nearby run was written beside {}: {error}", old_file.display()),
+    }
+}
+
+/// In a file of this version, what is unknown is a mistake: a misspelt edit would have no effect.
+fn refuse_unknown(file: &Path, runners: &[&dyn Runner]) -> Result<(), CliError> {
+    let checked = Reproducer::load_exactly(file).map_err(CliError::from).and_then(
+        |LoadedReproducer { mut reproducer, .. }| {
+            // Its images may be beside it. If the project is missing, the next step says so.
+            let _ = find_project(&mut reproducer.scenario.params, file);
+            if reproducer.is_of_this_version() {
+                check_reproducer(runners, &reproducer, file).map(drop)
+            } else {
+                Ok(())
+            }
+        },
+    );
+    checked.map_err(|mut error| {
+        if load_checked(file, runners, true).is_ok() {
+            error.message += "; use --ignore-unknown to replay without it";
+        }
+        error
+    })
+}
+
+/// As [`load_checked`], for a command that runs the reproducer: prints the notes, and confines the checker.
+pub(crate) fn load_to_run<'e>(
+    file: &Path,
+    runners: &[&'e dyn Runner],
+    console: &Console,
+) -> Result<(Reproducer, &'e dyn Runner, Vec<String>), CliError> {
+    let (reproducer, runner, notes) = load_checked(file, runners, true)?;
+    if let Some(environment) = &reproducer.environment {
+        runner.impose(environment);
+    }
+    prepare_to_run((reproducer, runner, notes), file, console)
+}
+
+/// The same with the images that its names stand for today, in which the bug may be fixed.
+pub(crate) fn load_with_current_images<'e>(
+    file: &Path,
+    runners: &[&'e dyn Runner],
+    console: &Console,
+) -> Result<(Reproducer, &'e dyn Runner, Vec<String>), CliError> {
+    let (reproducer, runner, notes) = prepare_to_run(load_checked(file, runners, false)?, file, console)?;
+    for change in changed_secrets(&reproducer.scenario) {
+        console.print_note(&format!("{}: {change}", file.display()));
+    }
+    Ok((reproducer, runner, notes))
+}
+
+fn prepare_to_run<'e>(
+    (mut reproducer, runner, mut notes): (Reproducer, &'e dyn Runner, Vec<String>),
+    file: &Path,
+    console: &Console,
+) -> Result<(Reproducer, &'e dyn Runner, Vec<String>), CliError> {
+    let restored = formats::suite::restore(&mut reproducer.scenario);
+    notes.extend(restored.map_err(|error| locate_error(file, error.under("scenario")))?);
+    notes.iter().for_each(|note| console.print_note(note));
+    formats::read_secrets(&json::to_value(&reproducer.scenario))
+        .map_err(|all| all.into_iter().map(|error| locate_error(file, error.under("scenario"))).collect::<Vec<_>>())?;
+    checker::confine(&mut reproducer.scenario, runner, file, console)?;
+    Ok((reproducer, runner, notes))
+}
+
+/// A reproducer may come from a stranger, and a build would run outside of the simulation.
+fn refuse_builds(scenario: &Scenario, file: &Path) -> Result<(), CliError> {
+    stored::check_builds_nothing(scenario).map_err(|error| locate_error(file, error.under("scenario")).into())
+}
+
+/// Loads and checks a reproducer. Returns it with its protocol and with notes for the user. Parts that this version
+/// does not know are removed, each with a note.
+pub(crate) fn load_checked<'e>(
+    file: &Path,
+    runners: &[&'e dyn Runner],
+    keeps_images: bool,
+) -> Result<(Reproducer, &'e dyn Runner, Vec<String>), CliError> {
+    let LoadedReproducer { mut reproducer, mut notes } = Reproducer::load(file)?;
+    if keeps_images {
+        refuse_builds(&reproducer.scenario, file)?;
+    } else {
+        stored::unpin_images(&mut reproducer.scenario.params);
+    }
+    find_project(&mut reproducer.scenario.params, file).map_err(|error| locate_error(file, error.under("scenario")))?;
+    loop {
+        match check_reproducer(runners, &reproducer, file) {
+            Ok(runner) => {
+                let there = reproducer.scenario.params.get(INSTALLED).and_then(Value::as_str);
+                if let Some(there) = there
+                    && let Some(here) = runner.installed(&reproducer.scenario)
+                    && here.rsplit(" (").next() != there.rsplit(" (").next()
+                {
+                    let file = file.display();
+                    notes.push(format!(
+                        "{file}: it was recorded with {there}, but {here} is installed, so the run may differ"
+                    ));
+                }
+                return Ok((reproducer, runner, notes));
+            }
+            Err(error) => {
+                let ErrorLocation::Scenario(cause) = &error.origin else { return Err(error) };
+                let Some(note) = reproducer.remove_unknown(cause) else { return Err(error) };
+                notes.push(format!("{}: {note}", file.display()));
+            }
+        }
+    }
+}
+
+/// Checks the scenario and the plan of a reproducer, because the file may have been edited. Returns its protocol.
+pub(crate) fn check_reproducer<'e>(
+    runners: &[&'e dyn Runner],
+    reproducer: &Reproducer,
+    path: &Path,
+) -> Result<&'e dyn Runner, CliError> {
+    let place = |error: ScenarioError, section: &str| CliError::from(locate_error(path, error.under(section)));
+    let mut scenario = reproducer.scenario.clone();
+    scenario.seedstorm = FORMAT;
+    let value = json::to_value(&scenario);
+    if let Some(path) = open_settings(&value).pop_first() {
+        let message = "a reproducer needs one fixed value for each setting, not a randomized setting";
+        return Err(place(ScenarioError::new(path, message), "scenario"));
+    }
+    let text = json::to_string(&scenario);
+    let document = Document::parse(&text).map_err(|error| place(error, "scenario"))?;
+    let runner = runner_for(runners, &document).map_err(|error| place(error, "scenario"))?;
+    let layout = scenario.nodes.layout(runner.groups()).map_err(|error| place(error, "scenario"))?;
+    let checked = draw::validate(&reproducer.plan, &layout, &scenario.network.zones, scenario.run_for);
+    let (names, own) = (runner.names(), runner.own_facts(&scenario));
+    let facts: Vec<&str> = names.facts.iter().copied().chain(own.iter().map(|fact| fact.name.as_str())).collect();
+    let checked = checked.and_then(|()| draw::Names { facts: &facts, ..names }.check_plan(&reproducer.plan));
+    checked.map_err(|error| place(ScenarioError::from(error), "plan"))?;
+    Ok(runner)
+}
+
+/// An error with its place in the reproducer's own file.
+fn locate_error(path: &Path, error: ScenarioError) -> ScenarioError {
+    let error = ScenarioError { place: None, ..error };
+    match Document::load(path) {
+        Ok(document) => document.add_place(error),
+        Err(_) => ScenarioError { file: Some(path.display().to_string()), ..error },
+    }
+}
+
+/// The result of a replay.
+struct ReplayResult<'a> {
+    reproducer: &'a Reproducer,
+    run_result: &'a RunResult,
+    verdict: RunVerdict,
+    /// `None` if the run was stopped before its end.
+    comparison: Option<ReplayDiff>,
+    recording: Option<Recording>,
+    explanation: Option<Explanation>,
+    notes: Vec<String>,
+    exit: Exit,
+}
+
+fn report(
+    args: &Args,
+    request: &RunRequest<'_>,
+    (reproducer, comparison): (&Reproducer, ReplayDiff),
+    run_result: &RunResult,
+    notes: Vec<String>,
+    console: &mut Console,
+) -> Result<Exit, CliError> {
+    let mut found = evaluate(args, (reproducer, comparison), run_result, notes);
+    let outcome = &run_result.outcome;
+    found.explanation = request.explain(outcome, interrupt::stop_flag());
+    // A run that exceeded its event budget has no excerpt, and would take long to trace.
+    let has_story = outcome.violation.is_some() && !outcome.is_endless();
+    let has_answer = has_story && args.output.begins_with_answer(request.runner);
+    if !has_answer {
+        print_verdict(args, request, &found, console);
+    }
+    let has_changed = found.comparison.as_ref().is_some_and(|it| !it.differences.is_empty() && !it.same_verdict);
+    if let Some(note) = missed_anchors(reproducer, outcome).filter(|_| has_changed) {
+        console.print_note(&note);
+        found.notes.push(note);
+    }
+    if has_story {
+        let recording =
+            request.rerun_to_record(outcome, None).and_then(|it| it.ok_or_else(|| request.nondeterminism()));
+        if has_answer && recording.is_err() {
+            print_verdict(args, request, &found, console);
+        }
+        found.recording = Some(recording?);
+    }
+    let source = args.file.display().to_string();
+    let run = run_setup(request, reproducer, &source);
+    let replay = command(&format!("replay {}", quote(&source)));
+    let commands = ReplayCommands { replay: &replay, before: None };
+
+    let (recording, explanation) = (found.recording.as_ref(), found.explanation.as_ref());
+    let page = || args.output.page((&run, outcome, &found.verdict), (&commands, recording), explanation, args.until);
+    args.output.save_page(&run, page, console)?;
+    if console.is_json() {
+        print_json(args, request, &found, console);
+    } else if let Some(answer) = recording.and_then(|it| it.answer.as_ref()).filter(|_| has_answer) {
+        console.print(
+            &args.output.answer((&run, outcome, &found.verdict), (answer, &replay), console.format()).into_text(),
+        );
+        console.print(&nodes::named_text(&run_result.nodes, outcome.ended_at, &request.names(), console.format()));
+    } else {
+        print_details(args, request, &found, console);
+    }
+    if let Some(comparison) = &found.comparison {
+        console.print(&replay_diff::text(comparison, reproducer, outcome, console.format()));
+    }
+    Ok(found.exit)
+}
+
+fn evaluate<'a>(
+    args: &Args,
+    (reproducer, comparison): (&'a Reproducer, ReplayDiff),
+    run_result: &'a RunResult,
+    mut notes: Vec<String>,
+) -> ReplayResult<'a> {
+    let outcome = &run_result.outcome;
+    let cut_short = outcome.ending == Ending::Completed && args.until.is_some_and(|until| outcome.ended_at >= until);
+    // A replay reports a violation even if the scenario expects it.
+    let verdict = if cut_short { RunVerdict::CutShort } else { run_verdict(&Expect::Holds, outcome) };
+    let comparison = (!cut_short).then_some(comparison);
+    let differs = comparison.as_ref().is_some_and(|it| !it.differences.is_empty() && !it.same_verdict);
+    let exit = match (&reproducer.verdict, &outcome.violation) {
+        // Runs of different revisions differ anyway. A bisection asks only whether the same property is still violated.
+        (Some(was), Some(is)) if args.output.bisect && was.property != is.property => Exit::Nondeterministic,
+        _ if differs && !args.output.bisect => Exit::Nondeterministic,
+        _ => Exit::from(&verdict),
+    };
+    notes.extend(summary::notes(outcome));
+    ReplayResult { reproducer, run_result, verdict, comparison, recording: None, explanation: None, notes, exit }
+}
+
+/// A note about the anchors at which no fault has begun, which a changed program may no longer have.
+fn missed_anchors(Reproducer { plan, verdict, .. }: &Reproducer, outcome: &Outcome) -> Option<String> {
+    const SHOWN: usize = 5;
+    let is_missed = |entry: &&FaultEntry| {
+        verdict.as_ref().is_some_and(|failure| entry.at.is_none_or(|at| at <= failure.at))
+            && outcome.plan.timeline.iter().all(|begun| begun.id != entry.id)
+    };
+    let awaited = plan.timeline.iter().filter(is_missed).filter_map(|entry| entry.after.as_ref());
+    let anchors: BTreeSet<String> =
+        awaited.filter(|after| Anchor::is_one(&after.fact)).map(|after| format!("{:?}", after.fact)).collect();
+    let more = if anchors.len() > SHOWN { format!(" and {} more", anchors.len() - SHOWN) } else { String::new() };
+    let shown = anchors.into_iter().take(SHOWN).collect::<Vec<_>>().join(", ");
+    (!shown.is_empty()).then(|| format!("no fault began at {shown}{more}; a changed program may no longer get there"))
+}
+
+fn print_verdict(args: &Args, request: &RunRequest<'_>, found: &ReplayResult<'_>, console: &mut Console) {
+    let ReplayResult { reproducer, run_result, verdict, explanation, .. } = found;
+    let outcome = &run_result.outcome;
+    let format = console.format();
+    console.print(&replay_diff::heading(&args.file.display().to_string(), reproducer, format));
+    // A violation and its story come first.
+    if outcome.violation.is_none() {
+        console.print(&summary_text(args, request, found, format));
+    }
+    console.print(&verdict::text_in(
+        (request.runner, request.scenario),
+        verdict,
+        outcome,
+        explanation.as_ref(),
+        format,
+    ));
+}
+
+fn summary_text(args: &Args, request: &RunRequest<'_>, found: &ReplayResult<'_>, format: TextFormat) -> String {
+    let RunResult { outcome, nodes, .. } = found.run_result;
+    let summary = match args.output.is_brief() {
+        true => brief::text(&run_setup(request, found.reproducer, ""), outcome, format),
+        false => summary::text(request.runner, request.scenario, outcome, format),
+    };
+    summary + &nodes::named_text(nodes, outcome.ended_at, &request.names(), format)
+}
+
+fn print_details(args: &Args, request: &RunRequest<'_>, found: &ReplayResult<'_>, console: &mut Console) {
+    let ReplayResult { run_result, recording, .. } = found;
+    let (outcome, format) = (&run_result.outcome, console.format());
+    if let Some(recording) = recording {
+        console.print(&args.output.story(recording, outcome, found.explanation.as_ref(), &request.names(), format));
+    }
+    if outcome.violation.is_some() {
+        console.print(&summary_text(args, request, found, format));
+    }
+}
+
+fn run_setup<'a>(request: &RunRequest<'a>, reproducer: &Reproducer, source: &'a str) -> RunSetup<'a> {
+    static NO_SETTINGS: BTreeSet<String> = BTreeSet::new();
+    let RunRequest { runner, scenario, plan } = *request;
+    RunSetup { runner, scenario, plan, seed: reproducer.seed, source, open: &NO_SETTINGS }
+}
+
+fn print_json(args: &Args, request: &RunRequest<'_>, found: &ReplayResult<'_>, console: &mut Console) {
+    let source = args.file.display().to_string();
+    let run = run_setup(request, found.reproducer, &source);
+    let mut document = RunDocument::new(&run, &found.verdict, found.exit.code(), &found.run_result.outcome);
+    document.story = found.recording.as_ref().map_or(&[], |recording| &recording.excerpt.lines);
+    document.explanation = found.explanation.as_ref();
+    document.diagnosis = found.recording.as_ref().and_then(|recording| recording.answer.as_ref());
+    document.nodes = &found.run_result.nodes;
+    document.notes = &found.notes;
+    document.comparison = found.comparison.as_ref();
+    console.print_json(&document);
+}

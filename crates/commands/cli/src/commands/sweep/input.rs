@@ -1,0 +1,168 @@
+//! Makes the design of a sweep from its command line.
+
+use std::sync::atomic::Ordering;
+
+use super::Args;
+use crate::sweep::journal::CELLS;
+use crate::sweep::{Design, Header, Results, SweepOverrides};
+use crate::terminal::console::Console;
+use crate::terminal::error::CliError;
+use crate::terminal::exit::Exit;
+use crate::terminal::interrupt;
+use crate::terminal::shell::quote;
+use seedstorm_base::json;
+use seedstorm_base::rng::Seed;
+use seedstorm_campaign::application_grid::{is_application, with_variables_of};
+use seedstorm_campaign::campaign::Job;
+use seedstorm_campaign::runner::Runner;
+use seedstorm_kernel::activity;
+use seedstorm_kernel::scenario::ScenarioError;
+
+/// How many cells of an application are checked against its trial runs before the sweep begins.
+const MOST_CHECKED: usize = 1_000;
+
+/// Calls something that runs the application, until the user interrupts it.
+fn interruptible(work: &mut dyn FnMut() -> Result<(), ScenarioError>) -> Result<(), CliError> {
+    let result = activity::cancellable(Some(interrupt::stop_flag()), work);
+    if interrupt::stop_flag().load(Ordering::Relaxed) {
+        return Err(CliError::new(Exit::Interrupted, "interrupted before the first run"));
+    }
+    Ok(result?)
+}
+
+impl Args {
+    pub(super) fn design(&self, runners: &[&dyn Runner], console: &Console) -> Result<Design, CliError> {
+        if self.file.is_none() && self.suite.names_nothing() {
+            return Err(CliError::input(
+                "there is nothing to sweep; give a FILE, such as sweeps/failover, or a command after `--`",
+            ));
+        }
+        let first: Vec<_> = self.vary.iter().map(|axis| &axis.points[0].set).collect();
+        let mut design = with_variables_of(&first, || self.load(&|note| console.print_note(note)))?;
+        if is_application(&design.scenario) {
+            self.complete_application(&mut design, runners, console)?;
+        }
+        if design.vary.is_empty() {
+            design.check(runners)?;
+            let file = self.file.as_ref().map_or_else(String::new, |file| format!("{}: ", file.display()));
+            let advice = "give a setting and its values, such as --vary network.loss=0%..20%/2%";
+            return Err(CliError::input(format!("{file}nothing varies; {advice}")));
+        }
+        Ok(design.with_probabilities(runners))
+    }
+
+    fn load(&self, note: &dyn Fn(&str)) -> Result<Design, Vec<ScenarioError>> {
+        let overrides = SweepOverrides {
+            vary: self.vary.clone(),
+            seeds: self.seeds,
+            from: self.from,
+            precision: self.precision.clone(),
+            metrics: self.metrics.clone(),
+            bug: self.bug.clone(),
+        };
+        let design = if let Some(file) = self.file.as_ref().filter(|_| !self.suite.is_given()) {
+            Design::load_only(file, overrides, &self.suite.only.services, note)
+        } else {
+            let (document, _) = self.suite.load_with(self.file.as_ref(), note)?;
+            document.origin().into_iter().flat_map(|origin| &origin.notes).for_each(|text| note(text));
+            Design::from_scenario(document.value()).overridden(overrides)
+        };
+        design.map_err(|error| vec![error])
+    }
+
+    fn complete_application(
+        &self,
+        design: &mut Design,
+        runners: &[&dyn Runner],
+        console: &Console,
+    ) -> Result<(), CliError> {
+        let saved = self.baseline.clone().or((!self.force).then(|| self.folder().join(CELLS)));
+        let earlier = saved.as_ref().and_then(|file| Results::load(file).ok()).map(|it| it.header.design);
+        if let Some((file, earlier)) = saved.zip(earlier.as_ref())
+            && earlier.application.is_none()
+            && earlier.vary == design.clone().with_probabilities(runners).vary
+        {
+            console.print_note(&format!(
+                "{} has no metrics from the traffic, so this sweep measures none either; to get them, use --force \
+                without --baseline",
+                file.display()
+            ));
+            if self.seeds.is_none() {
+                design.seeds[1] = self.from.saturating_add(earlier.seeds[1] - earlier.seeds[0]);
+            }
+            return Ok(());
+        }
+        design.measure_traffic(&|| self.load(&|_| ()).map(|it| it.scenario).map_err(|mut all| all.swap_remove(0)))?;
+        if design.application.as_ref().is_some_and(|grid| grid.keeps_faults(&design.scenario)) {
+            console.print_note("every cell also has the faults that the file states");
+        }
+        match earlier.filter(Design::is_one_at_a_time) {
+            _ if !design.is_one_at_a_time() => {}
+            // The grid stays comparable if the application has gained a dependency.
+            Some(earlier) => design.vary = earlier.vary,
+            None => interruptible(&mut || design.vary_dependencies(runners, interrupt::stop_flag()))?,
+        }
+        Ok(())
+    }
+
+    /// Makes the trial runs of an application, which show whether the routes of its conditions exist.
+    pub(super) fn check_conditions(
+        &self,
+        header: &Header,
+        cells: usize,
+        runners: &[&dyn Runner],
+    ) -> Result<(), CliError> {
+        let design = &header.design;
+        if design.application.is_none() || self.is_finished(header) {
+            return Ok(());
+        }
+        interruptible(&mut || {
+            for cell in self.own_cells(cells.min(MOST_CHECKED)) {
+                let prepared = Job::new(runners, design.scenario(cell)?)?.prepare(Seed(design.seeds[0]));
+                prepared.map_err(|error| ScenarioError { place: None, ..error })?;
+            }
+            Ok(())
+        })
+    }
+
+    /// The command that gives the same results. Options that do not affect them, such as `--jobs`, are omitted.
+    pub(super) fn command(&self, design: &Design) -> String {
+        let mut words = vec!["seedstorm".to_owned(), "sweep".to_owned()];
+        words.extend(self.file.as_ref().map(|file| quote(&file.display().to_string())));
+        let mut option = |name: &str, value: String| words.extend([name.to_owned(), quote(&value)]);
+        // As typed, which is easier to read than the parsed values.
+        for text in option_values("--vary") {
+            option("--vary", text);
+        }
+        self.seeds.iter().for_each(|seeds| option("--seeds", seeds.to_string()));
+        if self.from > 0 {
+            option("--from", self.from.to_string());
+        }
+        self.precision
+            .iter()
+            .for_each(|target| option("--precision", format!("{}={}", target.metric, String::from(target.width))));
+        self.metrics.iter().for_each(|metric| option("--metric", metric.clone()));
+        self.bug.iter().for_each(|bug| option("--bug", bug.clone()));
+        let mut parts = vec![words.join(" ") + &self.suite.only.suffix()];
+        if self.suite.is_given() {
+            parts.extend(
+                self.suite.words(&json::from_value(&design.scenario["params"]["compose"]["suite"]).unwrap_or_default()),
+            );
+        }
+        parts.join(" ")
+    }
+}
+
+/// The values of an option, as given on the command line.
+fn option_values(option: &str) -> Vec<String> {
+    let mut values = Vec::new();
+    let mut args = std::env::args().skip(1).take_while(|arg| arg != "--");
+    while let Some(arg) = args.next() {
+        if arg == option {
+            values.extend(args.next());
+        } else if let Some(value) = arg.strip_prefix(option).and_then(|rest| rest.strip_prefix('=')) {
+            values.push(value.to_owned());
+        }
+    }
+    values
+}

@@ -1,0 +1,147 @@
+//! The files that `gate` and `merge` write for CI: results of a shard, HTML and JUnit reports, and annotations.
+
+use std::fs::OpenOptions;
+use std::io::Write;
+use std::path::{Path, PathBuf};
+
+use super::run_output::check_overwrite;
+use crate::report::campaign::{github, page};
+use crate::terminal::console::Console;
+use crate::terminal::error::CliError;
+use seedstorm_base::atomic_file::parent_directory;
+use seedstorm_base::atomic_file::write_atomically;
+use seedstorm_campaign::campaign::Results;
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct CiOutput {
+    /// Write the results to this JSON file, which `merge` can read
+    #[arg(long, value_name = "FILE")]
+    results: Option<PathBuf>,
+    /// Write a JUnit XML report to this file
+    #[arg(long, value_name = "FILE")]
+    junit: Option<PathBuf>,
+    /// Write an HTML report to this file. It links to each finding, and has tables of properties, assertions, faults
+    /// and operations
+    #[arg(long, value_name = "FILE.html")]
+    report: Option<PathBuf>,
+    /// After a failure of programs or services, also print all its details and the tables of faults and checks
+    #[arg(long, short)]
+    pub(crate) verbose: bool,
+    /// Overwrite existing files
+    #[arg(long)]
+    pub(crate) force: bool,
+    /// Print the results as one JSON document instead of text
+    #[arg(long)]
+    pub(crate) json: bool,
+}
+
+impl CiOutput {
+    /// The given files, each with its option.
+    fn files(&self) -> impl Iterator<Item = (&'static str, &Path)> {
+        let all = [("--results", &self.results), ("--junit", &self.junit), ("--report", &self.report)];
+        all.into_iter().filter_map(|(option, path)| Some((option, path.as_deref()?)))
+    }
+
+    /// Checks before the first run that the files can be written.
+    pub(crate) fn check(&self) -> Result<(), CliError> {
+        for (option, path) in self.files() {
+            if let Some((first, _)) =
+                self.files().find(|(_, other)| *other == path).filter(|(first, _)| *first != option)
+            {
+                return Err(CliError::input(format!(
+                    "{first} and {option} name the same file; choose two different files"
+                )));
+            }
+            let folder = parent_directory(path);
+            if !folder.is_dir() {
+                return Err(CliError::input(format!("{option}: directory {} does not exist", folder.display())));
+            }
+            check_overwrite(path, option, self.force)?;
+        }
+        if self.junit.is_some() && cfg!(not(feature = "junit")) {
+            return Err(CliError::needs_feature("--junit", "junit"));
+        }
+        Ok(())
+    }
+
+    /// Rejects these options for sweeps, which write other files.
+    pub(crate) fn refuse_for_sweeps(&self) -> Result<(), CliError> {
+        self.files().next().map_or(Ok(()), |(option, _)| {
+            Err(CliError::input(format!("{option} is not for sweeps, whose results go to --out")))
+        })
+    }
+
+    /// Writes the requested files, and on GitHub Actions also annotations and a step summary. If one file cannot be
+    /// written, the others still are.
+    pub(crate) fn write(&self, results: &Results, console: &mut Console) -> Result<(), CliError> {
+        let saved = self
+            .results
+            .as_ref()
+            .map_or(Ok(()), |path| results.save(path).map_err(|error| CliError::unwritable(path, &error)));
+        let reported = self.junit.as_ref().map_or(Ok(()), |path| {
+            let xml = junit(results).map_err(|error| CliError::input(format!("{}: {error}", path.display())))?;
+            write_atomically(path, xml).map_err(|error| CliError::unwritable(path, &error))
+        });
+        let shown = self.report.as_ref().map_or(Ok(()), |path| {
+            let html = page::html(results, &|file| link(parent_directory(path), Path::new(file)));
+            write_atomically(path, html).map_err(|error| CliError::unwritable(path, &error))
+        });
+        if std::env::var_os("GITHUB_ACTIONS").is_some_and(|on| on == "true") {
+            let annotations = github::annotations_with(results, &in_repository);
+            // GitHub reads annotations from both streams.
+            if console.is_json() {
+                console.print_stderr(&annotations);
+            } else {
+                console.write_stdout(&annotations);
+            }
+        }
+        if let Some(path) = std::env::var_os("GITHUB_STEP_SUMMARY").map(PathBuf::from) {
+            append(&path, &github::summary(results), console);
+        }
+        saved.and(reported).and(shown)
+    }
+}
+
+/// The relative address of a file for a page in this directory.
+fn link(directory: &Path, file: &Path) -> String {
+    let [directory, file] =
+        [directory, file].map(|path| path.canonicalize().or_else(|_| std::path::absolute(path)).unwrap_or_default());
+    let common = directory.iter().zip(&file).take_while(|(own, other)| own == other).count();
+    let encoded = |byte: &u8| match byte {
+        b'.' | b'-' | b'_' => char::from(*byte).to_string(),
+        _ if byte.is_ascii_alphanumeric() => char::from(*byte).to_string(),
+        _ => format!("%{byte:02X}"),
+    };
+    let down = file.iter().skip(common).map(|name| name.as_encoded_bytes().iter().map(encoded).collect::<String>());
+    directory.iter().skip(common).map(|_| "..".to_owned()).chain(down).collect::<Vec<_>>().join("/")
+}
+
+/// The path of a file from the root of its repository, where GitHub looks for it, whatever directory a step works in.
+fn in_repository(file: &str) -> String {
+    let relative = || {
+        let path = Path::new(file).canonicalize().ok()?;
+        let checkout = path.ancestors().find(|folder| folder.join(".git").exists()).map(Path::to_owned);
+        let root = checkout.or_else(|| Path::new(&std::env::var_os("GITHUB_WORKSPACE")?).canonicalize().ok())?;
+        Some(path.strip_prefix(root).ok()?.to_string_lossy().replace(std::path::MAIN_SEPARATOR, "/"))
+    };
+    relative().unwrap_or_else(|| file.to_owned())
+}
+
+#[cfg(feature = "junit")]
+fn junit(results: &Results) -> Result<String, String> {
+    crate::report::campaign::junit::xml(results)
+}
+
+/// Never called: [`CiOutput::check`] rejects the option before anything runs.
+#[cfg(not(feature = "junit"))]
+fn junit(_results: &Results) -> Result<String, String> {
+    Err("JUnit's format needs seedstorm's feature \"junit\"".to_owned())
+}
+
+/// Appends a text, because other programs write to the same file. If that fails, it prints only a note.
+fn append(path: &Path, text: &str, console: &Console) {
+    let file = OpenOptions::new().append(true).create(true).open(path);
+    if let Err(error) = file.and_then(|mut file| file.write_all(text.as_bytes())) {
+        console.print_note(&format!("the step summary was not written ({}: {error})", path.display()));
+    }
+}

@@ -1,0 +1,24 @@
+//! `--faults`: replaces the faults of an application with a ready set.
+
+use seedstorm_application::stored;
+use seedstorm_kernel::scenario::{Document, ScenarioError, parse_settings};
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct FaultLevelArgs {
+    /// Replace the faults of a Compose file, or of another scenario of unmodified binaries, with this preset, which is
+    /// scaled to the length of the run
+    #[arg(long = "faults", value_name = "LEVEL", value_parser = ["none", "timing", "mild", "default", "harsh", "severe"])]
+    pub(crate) level: Option<String>,
+}
+
+impl FaultLevelArgs {
+    pub(crate) fn apply(&self, document: &mut Document) -> Result<(), ScenarioError> {
+        let Some(level) = &self.level else { return Ok(()) };
+        if !stored::is_application(document) {
+            let message = "--faults is only for Compose files and the protocol program; edit \"faults\" instead";
+            return Err(document.add_place(ScenarioError::new("protocol", message)));
+        }
+        stored::set_fault_level(document, parse_settings(&level.as_str().into(), "--faults")?);
+        Ok(())
+    }
+}

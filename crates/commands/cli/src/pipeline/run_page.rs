@@ -1,0 +1,105 @@
+//! Runs again to record the HTML page of a run.
+
+use std::cell::RefCell;
+use std::rc::Rc;
+
+use super::recording::Recording;
+use super::run_request::{RunRequest, nondeterminism_error};
+use crate::report::run::account_page::AccountPage;
+use crate::report::run::excerpt::{Excerpt, ExcerptRecorder};
+use crate::report::run::page::{Page, Recorder};
+use crate::report::run::setup::RunSetup;
+use crate::report::run::verdict::RunVerdict;
+use crate::terminal::error::CliError;
+use seedstorm_base::time::Time;
+use seedstorm_campaign::chances::Chance;
+use seedstorm_campaign::diagnosis::SharedRuns;
+use seedstorm_campaign::runner::{RunOptions, RunResult, StateObserver};
+use seedstorm_kernel::sim::{Outcome, Record, RecordKind, Tracer};
+use seedstorm_model::explain::Explanation;
+
+/// The commands that a page shows to replay its run.
+pub(crate) struct ReplayCommands<'a> {
+    /// The command that replays the run.
+    pub(crate) replay: &'a str,
+    /// The command that writes the reproducer first, if there is none yet.
+    pub(crate) before: Option<&'a str>,
+}
+
+/// What a page has besides the run itself.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Extras<'a> {
+    /// The recording of the run, if there is one already.
+    pub(crate) recording: Option<&'a Recording>,
+    pub(crate) explanation: Option<&'a Explanation>,
+    pub(crate) chances: &'a [Chance],
+    /// What shrinking has found out, if this is the run of its result.
+    pub(crate) why: &'a str,
+    /// Whether programs and services get the page of state machines.
+    pub(crate) has_segments: bool,
+    /// The time at which the run was stopped on request.
+    pub(crate) until: Option<Time>,
+    /// The passing runs that other findings have been compared with.
+    pub(crate) shared: Option<&'a SharedRuns>,
+}
+
+/// The page of the run that had this outcome. `rerun` runs it again, once at most.
+pub(crate) fn page(
+    (run, outcome, verdict): (&RunSetup<'_>, &Outcome, &RunVerdict),
+    commands: &ReplayCommands<'_>,
+    extras: Extras<'_>,
+    rerun: impl FnOnce(RunOptions<'_>) -> Result<RunResult, CliError>,
+) -> Result<String, CliError> {
+    let RunSetup { runner, scenario, plan, .. } = *run;
+    let Extras { recording, chances, why, has_segments, .. } = extras;
+    let (layout, excerpt) = (scenario.nodes.layout(runner.groups())?, Excerpt::default());
+    let (replay, save_command) = (commands.replay, commands.before);
+    let page = Page { run, layout: &layout, outcome, verdict, excerpt: &excerpt, replay, save_command };
+    if has_segments || !runner.capabilities().has_requests_and_logs {
+        return page_of_events(page, extras, rerun);
+    }
+    let own = match recording {
+        Some(_) => None,
+        None => RunRequest { runner, scenario, plan }.rerun_to_record(outcome, extras.until)?,
+    };
+    let diagnosis = own.as_ref().or(recording).and_then(|it| it.diagnosis.as_ref()).ok_or_else(nondeterminism_error)?;
+    Ok(AccountPage { diagnosis, chances, why }.html(&page))
+}
+
+/// The page that has each message, timer and state.
+fn page_of_events(
+    page: Page<'_>,
+    Extras { recording, explanation, chances, .. }: Extras<'_>,
+    rerun: impl FnOnce(RunOptions<'_>) -> Result<RunResult, CliError>,
+) -> Result<String, CliError> {
+    let Page { run, layout, outcome, .. } = page;
+    let violation = outcome.violation.as_ref();
+    let involved = violation.map_or(&[][..], |violation| &violation.evidence.nodes);
+    let recorder = Rc::new(RefCell::new(Recorder::new(involved, layout.len(), outcome.events)));
+    // An excerpt needs the details of the whole trace.
+    let excerpt = violation.filter(|_| recording.is_none());
+    let excerpt = excerpt
+        .map(|it| Rc::new(RefCell::new(ExcerptRecorder::new(Some(it), run.runner.sometimes(), &run.plan.timeline))));
+    let (page_trace, excerpt_trace, node_states) = (Rc::clone(&recorder), excerpt.clone(), Rc::clone(&recorder));
+    let names = run.names();
+    let tracer: Tracer = Box::new(move |record| {
+        let is_own = matches!(record.what, RecordKind::Fault | RecordKind::Idle | RecordKind::Phase);
+        let named =
+            if is_own { Some(Record { detail: names.replace_in(&record.detail), ..record.clone() }) } else { None };
+        page_trace.borrow_mut().observe(named.as_ref().unwrap_or(record));
+        if let Some(excerpt) = &excerpt_trace {
+            excerpt.borrow_mut().observe(record);
+        }
+    });
+    let observer: StateObserver = Box::new(move |node| node_states.borrow_mut().observe_node(node));
+    let mut options =
+        RunOptions { tracer: Some(tracer), observer: Some(observer), traffic: true, ..RunOptions::default() };
+    options.inspection.settings.details_from = if excerpt.is_none() { Recorder::details_from(outcome) } else { 0 };
+    let result = rerun(options)?;
+    if result.outcome.digest != outcome.digest {
+        return Err(nondeterminism_error());
+    }
+    let own = excerpt.map(|recorder| recorder.borrow().excerpt()).unwrap_or_default();
+    let page = Page { outcome: &result.outcome, excerpt: recording.map_or(&own, |it| &it.excerpt), ..page };
+    Ok(page.html_with(&mut recorder.borrow_mut(), chances, explanation))
+}

@@ -1,0 +1,131 @@
+//! Runs that can be interrupted, and that show a spinner while they last.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+use super::recording::Recording;
+use crate::report::terminal::{count, plural};
+use crate::terminal::console::Console;
+use crate::terminal::error::CliError;
+use crate::terminal::exit::Exit;
+use crate::terminal::interrupt;
+use crate::terminal::spinner::Spinner;
+use seedstorm_base::ids::{NodeId, NodeNames};
+use seedstorm_base::suggest::unknown_name;
+use seedstorm_base::time::Time;
+use seedstorm_campaign::diagnosis;
+use seedstorm_campaign::runner::{FirstDifference, RunOptions, RunResult, Runner};
+use seedstorm_kernel::panics::{catch_and_print_panic, catch_panic};
+use seedstorm_kernel::scenario::Scenario;
+use seedstorm_kernel::sim::{Ending, Outcome};
+use seedstorm_kernel::{activity, logs};
+use seedstorm_model::explain::Explanation;
+use seedstorm_model::fault::FaultPlan;
+
+/// The error of two runs of one seed that differ.
+pub(crate) fn nondeterminism_error() -> CliError {
+    let message = "nondeterminism: two runs of one seed differ; the protocol depends on state outside the simulation";
+    CliError::new(Exit::Nondeterministic, message)
+}
+
+/// What to run.
+#[derive(Clone, Copy)]
+pub(crate) struct RunRequest<'a> {
+    pub(crate) runner: &'a dyn Runner,
+    pub(crate) scenario: &'a Scenario,
+    pub(crate) plan: &'a FaultPlan,
+}
+
+impl RunRequest<'_> {
+    pub(crate) fn names(&self) -> NodeNames {
+        self.runner.node_names(self.scenario)
+    }
+
+    /// The node with this name or number, such as `db`, `n3` or `3`. An error names the option.
+    pub(crate) fn find_node(&self, option: &str, word: &str) -> Result<NodeId, CliError> {
+        let (nodes, names) = (self.scenario.nodes.layout(self.runner.groups())?.len(), self.names().0);
+        let named = (0..).zip(&names).find(|(_, name)| *name == word).map(|(number, _)| number);
+        let why = match named.or(word.strip_prefix('n').unwrap_or(word).parse().ok()).map(NodeId) {
+            Some(node) if node.0 < nodes => return Ok(node),
+            Some(node) => format!("there is no node {node}; nodes are {} to {}", NodeId(0), NodeId(nodes - 1)),
+            None if names.is_empty() => format!("{word:?} is not a node: expected its number, such as 3 or n3"),
+            None => unknown_name(&format!("there is no node {word:?}"), word, names.iter().map(String::as_str)),
+        };
+        Err(CliError::input(format!("{option}: {why}")))
+    }
+
+    /// Runs it. An interrupt is an error.
+    pub(crate) fn run(&self, options: RunOptions<'_>) -> Result<RunResult, CliError> {
+        let _spinner = logs::reader().is_none().then(|| Spinner::start(&format!("running {}", self.scenario.protocol)));
+        self.run_until(options, interrupt::stop_flag())
+    }
+
+    /// Runs it without a spinner. It is an error if `stop` ends the run.
+    pub(crate) fn run_until(&self, options: RunOptions<'_>, stop: &AtomicBool) -> Result<RunResult, CliError> {
+        let result = self.runner.run(self.scenario, self.plan.clone(), RunOptions { stop: Some(stop), ..options })?;
+        if result.interrupted {
+            let outcome = &result.outcome;
+            let message = format!(
+                "interrupted at {} of virtual time, after {}",
+                outcome.ended_at,
+                plural(outcome.events, "event")
+            );
+            return Err(CliError::new(Exit::Interrupted, message));
+        }
+        Ok(result)
+    }
+
+    /// Runs it for the first time: prints a panic, and prints the speed of the run as a note.
+    pub(crate) fn run_timed(&self, options: RunOptions<'_>, console: &Console) -> Result<RunResult, CliError> {
+        let start = Instant::now();
+        let result = self.run(RunOptions { print_panics: true, ..options })?;
+        note_speed(console, &result.outcome, start.elapsed());
+        Ok(result)
+    }
+
+    /// The error for a run that has not repeated. It runs twice more, to show where two runs first differ.
+    pub(crate) fn nondeterminism(&self) -> CliError {
+        let mut error = nondeterminism_error();
+        if let Some(sources) = self.runner.sources_of_nondeterminism() {
+            error.message = format!("nondeterminism: two runs of one seed differ; the likely cause is {sources}");
+        }
+        if let Some(FirstDifference { at, happened: [one, other], .. }) = self.first_difference(interrupt::stop_flag())
+        {
+            error.message += &format!("\n  first difference at {at}\n  first run:  {one}\n  second run: {other}");
+        }
+        error
+    }
+
+    /// Where two more runs first differ, if they do.
+    pub(crate) fn first_difference(&self, stop: &AtomicBool) -> Option<FirstDifference> {
+        let compare = || activity::cancellable(Some(stop), || self.runner.run_lockstep(self.scenario, self.plan));
+        let difference = *logs::read_during(None, || catch_panic(compare)).ok()?.ok()?.err()?;
+        (difference.happened[0] != difference.happened[1] && !stop.load(Ordering::Relaxed)).then_some(difference)
+    }
+
+    /// Runs it again to let the protocol explain the violation of a safety property in `outcome`. A panic in the
+    /// protocol's explanation is printed, and does not change the verdict.
+    pub(crate) fn explain(&self, outcome: &Outcome, stop: &AtomicBool) -> Option<Explanation> {
+        let violation = outcome.violation.as_ref().filter(|_| outcome.ending == Ending::Safety)?;
+        let typed = self.runner.typed(self.scenario).ok()?;
+        catch_and_print_panic(|| typed.explain(self.scenario, self.plan, violation, stop)).ok()?
+    }
+
+    /// Runs it again to record what leads to the violation in `outcome`. Returns `None` if the digest differs.
+    pub(crate) fn rerun_to_record(
+        &self,
+        outcome: &Outcome,
+        until: Option<Time>,
+    ) -> Result<Option<Recording>, CliError> {
+        let _spinner = Spinner::start("recording the run");
+        Recording::of(self, outcome, diagnosis::Options { until, ..Default::default() }, interrupt::stop_flag())
+    }
+}
+
+/// Prints the speed as a note on standard error. It is no part of the report, because it differs from run to run.
+fn note_speed(console: &Console, outcome: &Outcome, took: Duration) {
+    let seconds = took.as_secs_f64();
+    let rate = if seconds > 0.0 { outcome.events as f64 / seconds } else { 0.0 };
+    let (events, rate) = (plural(outcome.events, "event"), count(rate as u64));
+    console.print_note(&format!("{events} in {seconds:.3} s, {rate} a second"));
+}

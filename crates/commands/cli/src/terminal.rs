@@ -1,0 +1,17 @@
+//! What a command needs of its process: printing, errors and exit codes, progress, interrupts and time limits.
+
+pub(crate) mod browser;
+pub(crate) mod console;
+pub(crate) mod error;
+pub(crate) mod exit;
+pub(crate) mod heartbeat;
+pub(crate) mod interrupt;
+pub(crate) mod pending_files;
+pub(crate) mod progress;
+pub(crate) mod shell;
+pub(crate) mod spinner;
+pub(crate) mod stop_timer;
+pub(crate) mod test_process;
+pub(crate) mod ticker;
+pub(crate) mod time_limit;
+pub(crate) mod units;

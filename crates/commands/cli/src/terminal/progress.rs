@@ -1,0 +1,189 @@
+//! The progress of many runs: a bar on a terminal, and progress lines elsewhere.
+
+use std::io::{IsTerminal, Write};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use indicatif::{ProgressBar, ProgressState, ProgressStyle};
+
+use super::heartbeat::{self, Task};
+use crate::report::terminal::{count, plural, visible};
+use crate::sweep::engine;
+use seedstorm_campaign::campaign::ProgressListener;
+use seedstorm_campaign::shrink;
+
+/// A bar over all runs of a campaign, with the number of failures.
+#[derive(Debug)]
+pub(crate) struct Progress {
+    bar: ProgressBar,
+    failed: AtomicU64,
+    /// If shrinking is reported in lines of standard error: when the last one was printed.
+    last_line: Option<Mutex<Option<Instant>>>,
+    /// How many faults the shrunk scenario has, once shrinking has begun.
+    faults_left: Mutex<Option<usize>>,
+    _task: Option<Task>,
+}
+
+const BAR_TEMPLATE: &str = "{bar:30} {human_pos} of {human_len} runs, {rate}, {eta} left{msg}{slow}";
+const SPINNER_TEMPLATE: &str = "{spinner} {human_pos} runs, {rate}, {elapsed}{msg}{slow}";
+
+fn style(template: &str) -> ProgressStyle {
+    heartbeat::style(template).with_key("rate", |state: &ProgressState, out: &mut dyn std::fmt::Write| {
+        let _ = write!(out, "{:.0}/s", state.per_sec());
+    })
+}
+
+/// What a bar shows, in words. Its message either continues the number of runs, or takes its place.
+fn describe(bar: &ProgressBar) -> String {
+    let (runs, message) = (bar.position(), bar.message());
+    if message.starts_with(char::is_alphanumeric) {
+        return message;
+    }
+    let runs =
+        bar.length().map_or_else(|| plural(runs, "run"), |all| format!("{} of {}", count(runs), plural(all, "run")));
+    runs + &message
+}
+
+impl Progress {
+    /// Creates a bar over this number of runs, or a spinner if the number is unknown.
+    pub(crate) fn over(runs: Option<u64>) -> Self {
+        let bar = match runs {
+            _ if !std::io::stderr().is_terminal() => ProgressBar::hidden(),
+            Some(runs) => ProgressBar::new(runs),
+            None => ProgressBar::new_spinner(),
+        };
+        runs.into_iter().for_each(|runs| bar.set_length(runs));
+        bar.set_style(style(if runs.is_some() { BAR_TEMPLATE } else { SPINNER_TEMPLATE }));
+        bar.enable_steady_tick(Duration::from_millis(100));
+        let described = bar.clone();
+        Self {
+            bar,
+            failed: AtomicU64::new(0),
+            last_line: None,
+            faults_left: Mutex::default(),
+            _task: Some(Task::begin(move || describe(&described))),
+        }
+    }
+
+    /// No bar, but a line each second while a failure is shrunk: for tests, which share their terminal.
+    pub(crate) fn in_lines() -> Self {
+        Self {
+            bar: ProgressBar::hidden(),
+            failed: AtomicU64::new(0),
+            last_line: Some(Mutex::new(None)),
+            faults_left: Mutex::default(),
+            _task: None,
+        }
+    }
+
+    /// Counts runs that are no longer needed as done.
+    pub(crate) fn skip(&self, runs: u64) {
+        self.bar.inc(runs);
+    }
+
+    /// Whether there is a terminal that shows it.
+    pub(crate) fn is_visible(&self) -> bool {
+        !self.bar.is_hidden()
+    }
+
+    /// Prints a line to standard error, above the bar.
+    pub(crate) fn print_line(&self, line: &str) {
+        // A closed pipe is not an error.
+        let _ = self.with_bar_hidden(|| std::io::stderr().write_all(format!("{}\n", visible(line)).as_bytes()));
+    }
+
+    /// Shows a text in place of the runs, or with `None` the runs again.
+    pub(crate) fn show_text(&self, text: Option<String>) {
+        let of_runs = if self.bar.length().is_some() { BAR_TEMPLATE } else { SPINNER_TEMPLATE };
+        self.bar.set_style(style(if text.is_some() { "{spinner} {wide_msg}" } else { of_runs }));
+        self.bar.set_message(text.unwrap_or_default());
+    }
+
+    /// Lends the bar to an enumeration of calls, until the result is called.
+    pub(crate) fn begin_attempts(&self) -> impl FnOnce() {
+        let (runs, all) = (self.bar.position(), self.bar.length());
+        self.show_text(Some("recording the calls in a run without faults".to_owned()));
+        move || {
+            all.map_or_else(|| self.bar.unset_length(), |all| self.bar.set_length(all));
+            self.bar.set_position(runs);
+            self.bar.reset_eta();
+            self.show_text(None);
+            self.show_activity("");
+        }
+    }
+
+    /// Shows how many attempts of that enumeration have been made.
+    pub(crate) fn show_attempts(&self, done: u64, all: u64) {
+        self.bar.set_style(style("{bar:30} {msg}, {eta} left"));
+        self.bar.set_length(all);
+        self.bar.set_position(done);
+        self.bar.set_message(format!("breaking calls: {} of {}", count(done), plural(all, "run")));
+    }
+
+    /// Hides the bar while `print` runs.
+    pub(crate) fn with_bar_hidden<T>(&self, print: impl FnOnce() -> T) -> T {
+        self.bar.suspend(print)
+    }
+
+    /// Adds what is being done, such as "; shrinking", to the number of runs.
+    pub(crate) fn show_activity(&self, activity: &str) {
+        let failed = match self.failed.load(Ordering::Relaxed) {
+            0 => String::new(),
+            failed => format!(", {failed} failed"),
+        };
+        self.bar.set_message(failed + activity);
+    }
+
+    pub(crate) fn finish(&self) {
+        self.bar.finish_and_clear();
+    }
+}
+
+impl ProgressListener for Progress {
+    fn run_finished(&self, failed: bool) {
+        self.bar.inc(1);
+        if failed {
+            self.failed.fetch_add(1, Ordering::Relaxed);
+            self.show_activity("");
+        }
+    }
+}
+
+impl engine::SweepListener for Progress {
+    fn run_finished(&self) {
+        self.bar.inc(1);
+    }
+
+    fn skipped(&self, runs: u64) {
+        // These runs took no time, so they must not affect the estimate of the remaining time.
+        self.bar.inc(runs);
+        self.bar.reset_eta();
+    }
+}
+
+fn left_text(faults: usize) -> String {
+    format!(", {} left", plural(faults as u64, "fault"))
+}
+
+impl shrink::ShrinkListener for Progress {
+    fn run_finished(&self, runs: u64) {
+        let Some(Ok(mut last)) = self.last_line.as_ref().map(Mutex::lock) else { return };
+        if last.is_none_or(|last| last.elapsed() >= Duration::from_secs(1)) {
+            *last = Some(Instant::now());
+            let left =
+                self.faults_left.lock().unwrap_or_else(PoisonError::into_inner).map(left_text).unwrap_or_default();
+            let _ = writeln!(std::io::stderr(), "  shrinking    {}{left}", plural(runs, "run"));
+        }
+    }
+
+    fn shrunk(&self, faults: usize, _runs: u64) {
+        *self.faults_left.lock().unwrap_or_else(PoisonError::into_inner) = Some(faults);
+        self.show_activity(&format!("; shrinking{}", left_text(faults)));
+    }
+
+    fn over(&self) {
+        *self.faults_left.lock().unwrap_or_else(PoisonError::into_inner) = None;
+        self.show_activity("");
+    }
+}
