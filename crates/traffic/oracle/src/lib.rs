@@ -10,3 +10,5 @@ pub mod results;
 pub mod rules;
 pub mod stepper;
 pub mod stored;
+#[cfg(test)]
+mod tests;

@@ -135,3 +135,6 @@ fn limit_incidental_calls(points: Vec<Point<'_>>) -> Vec<Point<'_>> {
     let surplus: BTreeSet<usize> = surplus.map(|(_, place)| place).collect();
     points.into_iter().enumerate().filter(|(place, _)| !surplus.contains(place)).map(|(_, point)| point).collect()
 }
+
+#[cfg(test)]
+mod tests;

@@ -125,3 +125,6 @@ impl Objection {
         self.line("waited", format!("{} of virtual time, but the problem remained", run.experiment.freeze))
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -60,3 +60,6 @@ fn resent_push(run: Comparison<'_>) -> Option<Objection> {
     let objection = if run.experiment.procedure == Procedure::InProcess { objection } else { objection.answer(run) };
     Some(objection.line("resent", format!("{}, with the same value, although it had been executed", push.shape)))
 }
+
+#[cfg(test)]
+mod tests;

@@ -71,3 +71,6 @@ fn unexcused(run: Comparison<'_>) -> Vec<&TestRun> {
     }
     failed.into_iter().zip(is_excused).filter(|(_, is_excused)| !is_excused).map(|(test, _)| test).collect()
 }
+
+#[cfg(test)]
+mod tests;

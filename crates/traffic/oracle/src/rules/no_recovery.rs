@@ -55,3 +55,6 @@ pub fn is_suspect(run: Comparison<'_>) -> bool {
         shows_damage && Some(test.round) == last_round && !run.usual.unrepeatable_tests.contains(&test.name)
     })
 }
+
+#[cfg(test)]
+mod tests;

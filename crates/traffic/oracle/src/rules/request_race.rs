@@ -16,3 +16,65 @@ pub(super) fn check(run: Comparison<'_>) -> Option<Objection> {
             .line("in turn", in_sequence.describe())
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::tests::{check, edit};
+
+    const IN_TURN: &str = "
+        POST /users -> 201
+          api>db INSERT INTO users
+        copy -> 409";
+    const TOGETHER: &str = "
+        fault duplicate
+        procedure send_twice
+        POST /users -> 201
+          api>db INSERT INTO users -> ok [broken]
+        duplicate -> 201
+          api>db INSERT INTO users [value 2]";
+
+    #[test]
+    fn two_requests_pass_the_same_check() {
+        let expected = "
+            request_race
+            | two equal requests both succeed, although only one should
+            | fault: the same request arrives again while api waits for db, at INSERT INTO users
+            | together: 201 and 201, with 2 INSERTs
+            | in turn: 201 and 409, with 1 INSERT";
+        check(IN_TURN, TOGETHER, expected);
+    }
+
+    #[test]
+    fn a_unique_index_is_correct() {
+        let run = edit(&edit(TOGETHER, "duplicate -> 201", "duplicate -> 409"), "[value 2]", "-> error");
+        check(IN_TURN, &run, "");
+    }
+
+    #[test]
+    fn a_second_success_that_inserts_nothing_is_harmless() {
+        check(IN_TURN, &edit(TOGETHER, "[value 2]", "[empty]"), "");
+    }
+
+    #[test]
+    fn a_further_insert_without_a_second_success_is_not_reported() {
+        check(IN_TURN, &edit(TOGETHER, "duplicate -> 201", "duplicate -> 500"), "");
+    }
+
+    #[test]
+    fn fewer_successes_or_fewer_inserts_than_in_turn_are_no_race() {
+        check(&edit(IN_TURN, "409", "201"), &edit(TOGETHER, "duplicate -> 201", "duplicate -> 409"), "");
+        check(&format!("{IN_TURN}; api>db INSERT INTO errors"), &edit(TOGETHER, "[value 2]", "[empty]"), "");
+    }
+
+    #[test]
+    fn a_route_that_deletes_is_not_checked() {
+        check(&edit(IN_TURN, "copy", "api>db DELETE FROM invitations; copy"), TOGETHER, "");
+        check(&edit(IN_TURN, "copy", "api>db UPDATE invitations; copy"), TOGETHER, "request_race");
+    }
+
+    #[test]
+    fn both_runs_need_a_second_request() {
+        check(&edit(IN_TURN, "copy -> 409", ""), TOGETHER, "");
+        check(IN_TURN, &edit(TOGETHER, "duplicate -> 201", ""), "");
+    }
+}

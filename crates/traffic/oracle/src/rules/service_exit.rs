@@ -15,3 +15,63 @@ pub(super) fn check(run: Comparison<'_>) -> Option<Objection> {
     let output = if exit.last_output.is_empty() { "none" } else { &exit.last_output };
     Some(Objection::new(Rule::ServiceExit, run, summary).variant(service.to_string()).line("output", output.to_owned()))
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::tests::{check, edit};
+
+    const JOB: &str = "POST /jobs -> 202; worker>db UPDATE jobs [background]";
+    const REFUSED_JOB: &str = "POST /jobs -> 503; api>redis LPUSH jobs [broken]";
+    const RETRIED_JOB: &str = "
+        POST /jobs -> 202
+          worker>db SELECT FROM jobs [background, broken]
+          exit worker [restarted worker]
+          worker>db UPDATE jobs [background]";
+
+    #[test]
+    fn a_service_exits_after_a_failed_call() {
+        let expected = "
+            service_exit (api)
+            | api exited with code 1 when redis is unreachable from api
+            | fault: redis is unreachable from api, at LPUSH jobs
+            | output: connection refused";
+        check(JOB, &format!("{REFUSED_JOB}; exit api: connection refused"), expected);
+        check(JOB, &format!("{REFUSED_JOB}; exit api"), &edit(expected, "connection refused", "none"));
+    }
+
+    #[test]
+    fn a_service_that_keeps_running_is_correct() {
+        check(JOB, REFUSED_JOB, "");
+    }
+
+    #[test]
+    fn a_service_that_also_exits_without_faults_is_ignored() {
+        let usual = format!("{JOB}; exit cron");
+        check(&usual, &format!("{REFUSED_JOB}; exit cron"), "");
+        check(&usual, &format!("{REFUSED_JOB}; exit cron; exit api; exit worker"), "service_exit (api)");
+    }
+
+    #[test]
+    fn a_worker_may_rely_on_its_restart_policy() {
+        check(JOB, RETRIED_JOB, "");
+        check(JOB, &edit(RETRIED_JOB, " [restarted worker]", ""), "service_exit (worker)");
+    }
+
+    #[test]
+    fn a_worker_may_not_lose_a_write() {
+        let run = edit(RETRIED_JOB, "worker>db UPDATE jobs [background]", "");
+        check(JOB, &run, "lost_work\n service_exit (worker)");
+        check(&format!("{JOB}; exit worker"), &run, "lost_work");
+    }
+
+    #[test]
+    fn a_worker_may_not_make_a_test_fail() {
+        check(JOB, &format!("{RETRIED_JOB}; GET /jobs -> 200; fail a"), "false_success (a)\n service_exit (worker)");
+    }
+
+    #[test]
+    fn a_worker_loses_nothing_of_a_request_that_has_failed() {
+        check(JOB, &format!("{}; fail a", edit(RETRIED_JOB, "202", "202 [outline 2]")), "");
+        check(JOB, &format!("{REFUSED_JOB}; exit worker [restarted worker]; fail a"), "");
+    }
+}
