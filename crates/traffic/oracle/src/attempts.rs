@@ -212,3 +212,6 @@ impl Attempt {
         FaultEntry { id, at: None, after: None, lasts: None, kind, who: Target::default() }
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -256,3 +256,100 @@ impl Step {
         self.tests == other.tests || self.tests.iter().any(|test| other.tests.contains(test))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::is_part_of;
+    use crate::tests::record;
+
+    /// How many calls are late work, if these follow a request.
+    fn late_calls(calls: &str) -> usize {
+        record(&format!("POST /jobs -> 202; {calls}")).steps[0].late_work().len()
+    }
+
+    /// The same background call after each of these pauses in seconds.
+    fn polls(call: &str, pauses: &[u32]) -> String {
+        pauses.iter().map(|pause| format!("wait {pause}s; {call};")).collect()
+    }
+
+    #[test]
+    fn a_write_well_after_the_answer_is_late_work() {
+        for (calls, expected) in [
+            ("wait 31ms; worker>db UPDATE jobs [background]", 1),
+            ("wait 31ms; worker>redis PUBLISH done [background]", 1),
+            ("wait 31ms; worker>db COMMIT [background]", 1),
+            ("wait 31ms; worker>queue data to port 5672 [background]", 1),
+            ("wait 30ms; worker>db UPDATE jobs [background]", 0),
+            ("wait 31ms; worker>db UPDATE jobs", 0),
+            ("wait 31ms; worker>db UPDATE jobs [background, empty]", 0),
+            ("wait 31ms; worker>db UPDATE jobs [background, early]", 0),
+            ("wait 31ms; worker>db SELECT FROM jobs [background]", 0),
+        ] {
+            assert_eq!(late_calls(calls), expected, "{calls}");
+        }
+    }
+
+    #[test]
+    fn a_write_in_three_different_seconds_over_twenty_is_a_timer() {
+        let heartbeat = "worker>db UPDATE heartbeats [background]";
+        for (pauses, expected) in [([1, 10, 10], 0), ([1, 10, 9], 3), ([1, 0, 20], 3)] {
+            assert_eq!(late_calls(&polls(heartbeat, &pauses)), expected, "{pauses:?}");
+        }
+        assert_eq!(late_calls(&polls(heartbeat, &[1, 10, 10, 10])), 0);
+        assert_eq!(late_calls(&polls("worker>queue data to port 5672 [background]", &[1, 10, 10])), 3);
+    }
+
+    #[test]
+    fn the_one_poll_that_finds_something_is_late_work() {
+        let empty_polls = polls("worker>db SELECT FROM jobs [background, empty]", &[1, 10, 10]);
+        assert_eq!(late_calls(&format!("worker>db SELECT FROM jobs [background]; {empty_polls}")), 1);
+    }
+
+    #[test]
+    fn a_poll_before_the_answer_or_a_setup_call_is_no_late_work() {
+        let empty_polls = |call: &str| polls(&format!("{call} [background, empty]"), &[1, 10, 10]);
+        assert_eq!(late_calls(&format!("api>db SELECT 1; {}", empty_polls("api>db SELECT 1"))), 0);
+        assert_eq!(late_calls(&format!("api>db BEGIN [background]; {}", empty_polls("api>db BEGIN"))), 0);
+    }
+
+    #[test]
+    fn a_step_is_unaffected_if_all_its_calls_work_and_one_uses_the_broken_link() {
+        for (calls, expected) in [
+            ("api>redis GET a; api>db SELECT 1", true),
+            ("api>redis GET a -> error; api>db SELECT 1", false),
+            ("api>redis GET a; worker>db SELECT 1", false),
+        ] {
+            let record = record(&format!("POST /a -> 200; api>db UPDATE a -> ok [broken]; GET /a -> error; {calls}"));
+            let broken = record.strikes.first.as_ref().unwrap();
+            assert!(!record.steps[0].is_unaffected_by(broken));
+            assert_eq!(record.steps[1].is_unaffected_by(broken), expected, "{calls}");
+        }
+    }
+
+    #[test]
+    fn a_step_is_answered_when_its_duplicate_is_too() {
+        for (run, expected) in [
+            ("POST /a -> none", true),
+            ("POST /a -> pending", false),
+            ("POST /a -> 201; duplicate -> pending", false),
+            ("POST /a -> 201; duplicate -> 409", true),
+        ] {
+            assert_eq!(record(run).steps[0].is_answered(), expected, "{run}");
+        }
+    }
+
+    #[test]
+    fn beyond_ten_thousand_calls_a_step_keeps_only_the_writes() {
+        let record = record(&format!("POST /a -> 201; {}", "api>db UPDATE a;".repeat(10_001)));
+        let activity = &record.steps[0].activity;
+        assert_eq!((activity.calls.len(), activity.commits.len()), (10_000, 10_001));
+    }
+
+    #[test]
+    fn a_subtest_is_named_after_its_parent_and_a_separator() {
+        for (test, expected) in [("cart/empty", true), ("cart > empty", true), ("cart", false), ("carts/empty", false)]
+        {
+            assert_eq!(is_part_of(test, "cart"), expected, "{test}");
+        }
+    }
+}

@@ -229,3 +229,6 @@ impl Reference {
         gaps
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -330,3 +330,87 @@ impl fmt::Display for Gap {
         })
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use seedstorm_base::json;
+
+    use super::*;
+
+    fn finding(rule: Rule, route: &str, variant: &str, rank: u32) -> CallFinding {
+        CallFinding {
+            rule,
+            route: route.to_owned(),
+            variant: variant.to_owned(),
+            rank,
+            summary: String::new(),
+            details: Vec::new(),
+            is_lasting: false,
+            reproducer: None,
+        }
+    }
+
+    /// The ranks of the findings that are kept. They must not depend on the order in which the findings are added.
+    fn kept_ranks(findings: &[CallFinding]) -> Vec<u32> {
+        let (mut forwards, mut backwards) = (CallResults::default(), CallResults::default());
+        findings.iter().for_each(|finding| forwards.add_finding(finding.clone()));
+        findings.iter().rev().for_each(|finding| backwards.add_finding(finding.clone()));
+        assert_eq!(forwards, backwards);
+        forwards.findings.iter().map(|finding| finding.rank).collect()
+    }
+
+    #[test]
+    fn findings_are_ordered_by_rule_route_and_variant() {
+        let findings = [
+            finding(Rule::LostWork, "POST /a", "", 0),
+            finding(Rule::FalseSuccess, "POST /b", "y", 1),
+            finding(Rule::FalseSuccess, "POST /a", "z", 2),
+            finding(Rule::FalseSuccess, "POST /b", "x", 3),
+        ];
+        assert_eq!(kept_ranks(&findings), [2, 3, 1, 0]);
+    }
+
+    #[test]
+    fn of_equal_findings_a_lasting_one_is_kept_or_else_the_first() {
+        let ranked = |rank| finding(Rule::PartialWrite, "POST /a", "", rank);
+        let lasting = |rank| CallFinding { is_lasting: true, ..ranked(rank) };
+        assert_eq!(kept_ranks(&[ranked(5), ranked(2), ranked(7)]), [2]);
+        assert_eq!(kept_ranks(&[ranked(2), lasting(9), lasting(8)]), [8]);
+    }
+
+    #[test]
+    fn a_known_finding_would_not_be_kept_again() {
+        let (mut results, finding) = (CallResults::default(), finding(Rule::LostWork, "POST /a", "", 1));
+        assert!(results.would_keep(&finding));
+        results.add_finding(finding.clone());
+        assert!(!results.would_keep(&finding));
+    }
+
+    #[test]
+    fn gaps_are_ordered_and_distinct() {
+        let mut results = CallResults::default();
+        [Gap::LiveSession, Gap::NoCalls, Gap::LiveSession].into_iter().for_each(|gap| results.add_gap(gap));
+        assert_eq!(results.gaps, [Gap::NoCalls, Gap::LiveSession]);
+    }
+
+    #[test]
+    fn a_gap_lists_at_most_three_names() {
+        let names = ["a", "b", "c", "d"].map(str::to_owned);
+        assert_eq!(some_of(&names[..3]), "a, b, c");
+        assert_eq!(some_of(&names), "a, b, c and 1 more");
+    }
+
+    #[test]
+    fn four_rules_are_warnings() {
+        let warnings: Vec<&str> = Rule::ALL.into_iter().filter(|rule| rule.is_warning()).map(Rule::name).collect();
+        assert_eq!(warnings, ["service_exit", "wrong_status", "race_loses_write", "partial_write"]);
+    }
+
+    #[test]
+    fn a_rule_has_the_same_name_in_reports_and_in_json() {
+        assert!(Rule::ALL.is_sorted_by(|first, second| first < second));
+        for rule in Rule::ALL {
+            assert_eq!(json::to_value(&rule), rule.name());
+        }
+    }
+}

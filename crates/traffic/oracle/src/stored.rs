@@ -128,3 +128,6 @@ fn find(reference: &Reference, stored: &Experiment, fault: &RequestFault) -> Res
     let (step, usual) = (&record.steps[index], reference.usual(index));
     Ok((Experiment { nth: step.nth, test: step.in_test.clone(), usual, ..stored.clone() }, fault))
 }
+
+#[cfg(test)]
+mod tests;

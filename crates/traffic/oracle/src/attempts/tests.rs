@@ -1,0 +1,203 @@
+use seedstorm_base::time::Span;
+use seedstorm_model::fault::FaultKind;
+use seedstorm_model::fault::request::{RequestAction, RequestFault};
+
+use super::{Attempt, attempts};
+use crate::experiment::{InTest, Procedure};
+use crate::reference::Reference;
+use crate::results::Injection::{self, Duplicate, Kill, LostReply, Outage, RepeatedOutage, Silence};
+use crate::results::{AttemptEnd, Gap};
+use crate::tests::reference;
+
+const ORDER: &str = "POST /orders -> 201; api>db INSERT INTO orders";
+
+fn all_attempts(reference: &Reference) -> Vec<Attempt> {
+    attempts(reference, &|_, _| true).0
+}
+
+/// The faults at the first point.
+fn faults(run: &str) -> Vec<Injection> {
+    all_attempts(&reference(run)).iter().filter(|it| it.place.0 == 0).map(|it| it.fault).collect()
+}
+
+/// The steps and the calls at which this fault is tried.
+fn places(run: &str, fault: Injection) -> Vec<String> {
+    let attempts = all_attempts(&reference(run));
+    attempts.iter().filter(|it| it.fault == fault).map(|it| format!("{}: {}", it.step, it.call.call.shape)).collect()
+}
+
+#[test]
+fn the_faults_depend_on_the_call() {
+    let of_write = [Outage, LostReply, Kill, RepeatedOutage].as_slice();
+    let of_read = [Outage, RepeatedOutage].as_slice();
+    for (call, expected) in [
+        ("api>db INSERT INTO orders", [Outage, LostReply, Duplicate, Kill, RepeatedOutage].as_slice()),
+        ("api>db INSERT INTO orders [background]", of_write),
+        ("api>db INSERT INTO orders [uncommitted]; api>db COMMIT", &[Outage, Duplicate, RepeatedOutage]),
+        ("api>db UPDATE orders", of_write),
+        ("api>db UPDATE orders [empty]", of_read),
+        ("api>db SELECT 1", of_read),
+        ("api>redis GET price", of_read),
+        ("api>redis DEL price", of_write),
+        ("worker>redis BRPOP jobs [background]", of_write),
+        ("worker>redis BRPOP jobs [background, empty]", of_read),
+        ("worker>redis BRPOP jobs [background, early]", &[LostReply, Kill]),
+        ("api>shop POST /pay", &[Outage, LostReply, Silence, Kill, RepeatedOutage]),
+        ("api>shop POST /pay [http2]", of_write),
+        ("api>shop GET /price", &[Outage, LostReply, Silence, RepeatedOutage]),
+        ("api>queue data to port 5672", of_read),
+        ("api>queue data to port 5672; api>db INSERT INTO orders", of_read),
+    ] {
+        assert_eq!(faults(&format!("POST /orders -> 201; {call}")), expected, "{call}");
+    }
+}
+
+#[test]
+fn the_faults_depend_on_the_request() {
+    assert_eq!(faults("POST /a -> 201 [http2]; api>db INSERT INTO a"), [Outage, LostReply, Kill, RepeatedOutage]);
+    let limited_reads = "GET /b -> 200; api>redis INCR hits; GET /c -> 200; api>redis INCR hits";
+    let limited_order = format!("POST /a -> 201; api>redis INCR hits; api>db INSERT INTO a; {limited_reads}");
+    assert_eq!(faults(&limited_order), [Outage, LostReply, RepeatedOutage]);
+    assert_eq!(faults("POST /a -> 409; api>db INSERT INTO a"), [Outage, LostReply]);
+}
+
+#[test]
+fn outages_of_writes_come_first_then_cheap_faults_then_the_rest() {
+    let attempts = all_attempts(&reference(&format!("GET /a -> 200; api>db SELECT 1; {ORDER}")));
+    let order: Vec<_> = attempts.iter().map(|it| (it.step, it.fault)).collect();
+    let cheap = [(1, Outage), (0, Outage), (1, LostReply), (1, Duplicate)];
+    assert_eq!(order, [&cheap[..], &[(0, RepeatedOutage), (1, Kill), (1, RepeatedOutage)]].concat());
+}
+
+#[test]
+fn a_step_with_many_calls_gets_sixteen_attempts_before_the_next_step() {
+    let migration: String = (0..18).map(|table| format!("api>db UPDATE t{table};")).collect();
+    let outages = places(&format!("POST /migrate -> 200; {migration} {ORDER}"), Outage);
+    assert_eq!(outages[15..], ["0: UPDATE t15", "1: INSERT INTO orders", "0: UPDATE t16", "0: UPDATE t17"]);
+}
+
+#[test]
+fn a_write_gets_a_further_outage_in_each_test_that_reads_it_back() {
+    let run = format!(
+        "test a; {ORDER}; api>db SELECT 1; GET /orders -> 200; pass a
+         test b; {ORDER}; api>db SELECT 1; GET /orders -> 200; pass b
+         test c; {ORDER}; pass c"
+    );
+    assert_eq!(places(&run, Outage), ["0: INSERT INTO orders", "0: SELECT 1", "2: INSERT INTO orders"]);
+}
+
+#[test]
+fn a_pop_that_was_sent_before_its_step_gets_no_outage_in_any_test() {
+    let run = "POST /a -> 202; worker>redis BRPOP jobs [background, early]; GET /a -> 200;".repeat(2);
+    assert_eq!(places(&run, Outage), [""; 0]);
+}
+
+#[test]
+fn each_route_and_link_gets_repeated_outages_at_its_likeliest_leak() {
+    let run = "
+        POST /a -> 201
+          api>db SELECT 1; api>db UPDATE first; api>db UPDATE second; api>redis GET a
+        POST /b -> 201
+          api>db UPDATE first; api>db UPDATE later [background]";
+    assert_eq!(places(run, RepeatedOutage), ["0: UPDATE first", "0: GET a", "1: UPDATE later"]);
+}
+
+#[test]
+fn an_exempt_service_is_spared() {
+    let reference = reference("POST /a -> 201; api>db UPDATE a");
+    for (service, kind, expected) in [
+        ("api", FaultKind::Request, [].as_slice()),
+        ("db", FaultKind::Request, &[]),
+        ("api", FaultKind::Kill, &[Outage, LostReply, RepeatedOutage]),
+        ("db", FaultKind::Kill, &[Outage, LostReply, Kill, RepeatedOutage]),
+    ] {
+        let is_exposed = |node, fault| (&**reference.record.names.of(node), fault) != (service, kind);
+        let (attempts, results) = attempts(&reference, &is_exposed);
+        assert_eq!(attempts.iter().map(|it| it.fault).collect::<Vec<_>>(), expected, "{service}, {kind:?}");
+        assert_eq!(results.gaps.contains(&Gap::NoCalls), expected.is_empty());
+    }
+}
+
+#[test]
+fn each_attempt_has_an_untried_row_in_the_results() {
+    let (attempts, results) = attempts(&reference(&format!("{ORDER}; api>db SELECT 1")), &|_, _| true);
+    for Attempt { place: (point, attempt), fault, .. } in &attempts {
+        let row = results.points[*point].attempts[*attempt];
+        assert_eq!((row.fault, row.end), (*fault, AttemptEnd::NotTried));
+    }
+    assert_eq!(results.points.iter().map(|point| point.attempts.len()).sum::<usize>(), attempts.len());
+    assert_eq!(results.unread_routes, ["POST /orders"]);
+}
+
+#[test]
+fn an_in_process_suite_loses_the_reply_to_each_kind_of_push_once() {
+    let run = "
+        test a; LPUSH jobs -> error; LPUSH jobs -> ok [value 2]; LPUSH jobs -> ok [value 3]; pass a
+        test b; PUBLISH news -> ok; LPUSH mails -> ok; LPUSH mails -> ok; pass b";
+    // The test's own second push to `mails` would look like a retry of the first.
+    assert_eq!(places(run, LostReply), ["1: LPUSH jobs", "5: LPUSH mails"]);
+    assert_eq!(places(&format!("{run}; GET /a -> 200; api>db SELECT 1"), LostReply), [""; 0]);
+    let reference = reference(run);
+    let experiment = all_attempts(&reference)[0].experiment(&reference);
+    assert_eq!((experiment.procedure, experiment.freeze), (Procedure::InProcess, Span::ZERO));
+}
+
+#[test]
+fn an_outage_counts_the_calls_sent_in_the_step_and_a_lost_reply_counts_the_replies() {
+    for (earlier, expected) in [
+        ("api>db UPDATE a [empty]", [2, 2]),
+        ("api>db UPDATE a -> none", [2, 1]),
+        ("api>db UPDATE a [early]", [1, 2]),
+        ("worker>db UPDATE a", [1, 1]),
+        ("api>db UPDATE b", [1, 1]),
+    ] {
+        let attempts = all_attempts(&reference(&format!("POST /a -> 201; {earlier}; api>db UPDATE a")));
+        let nth = |fault| attempts.iter().rfind(|it| it.fault == fault).unwrap().nth;
+        assert_eq!([nth(Outage), nth(LostReply)], expected, "{earlier}");
+        assert_eq!(nth(Kill), nth(LostReply), "{earlier}");
+    }
+}
+
+#[test]
+fn the_first_experiment_is_a_screening_run_unless_the_request_is_duplicated() {
+    let reference = reference(&format!("POST /orders -> 409; test a; {ORDER}"));
+    for attempt in all_attempts(&reference) {
+        let experiment = attempt.experiment(&reference);
+        let expected = match attempt.fault {
+            Duplicate => (Procedure::SendTwice, Span::ZERO),
+            _ => (Procedure::Screen { runs_to_end: true }, Span::secs(300)),
+        };
+        assert_eq!((experiment.procedure, experiment.freeze), expected);
+        assert_eq!((experiment.nth, experiment.test), (2, Some(InTest { name: "a".into(), nth: 1 })));
+        assert_eq!(experiment.usual, reference.usual(1));
+    }
+}
+
+#[test]
+fn screening_runs_to_the_end_at_every_eighth_point() {
+    let reads: String = (0..17).map(|table| format!("api>db SELECT FROM t{table};")).collect();
+    let reference = reference(&format!("GET /a -> 404; {reads}"));
+    let mut attempts = all_attempts(&reference);
+    attempts.retain(|it| it.experiment(&reference).procedure == Procedure::Screen { runs_to_end: true });
+    assert_eq!(attempts.iter().map(|it| it.place.0).collect::<Vec<_>>(), [0, 8, 16]);
+}
+
+#[test]
+fn an_entry_names_the_call_and_only_a_single_outage_spares_idle_connections() {
+    let reference = reference("POST /orders -> 201; api>shop POST /pay; shop>db INSERT INTO payments");
+    let attempts = all_attempts(&reference);
+    for (injection, action, times, spares_idle) in [
+        (Outage, RequestAction::Outage, None, true),
+        (RepeatedOutage, RequestAction::Outage, Some(20), false),
+        (LostReply, RequestAction::LostReply, None, false),
+        (Duplicate, RequestAction::Duplicate, None, false),
+        (Silence, RequestAction::Silence, None, false),
+        (Kill, RequestAction::Kill, None, false),
+    ] {
+        let entry = attempts.iter().find(|it| it.fault == injection).unwrap().entry(&reference);
+        let fault: &RequestFault = entry.kind.request().unwrap();
+        assert_eq!((fault.action, fault.times, fault.spares_idle), (action, times, spares_idle));
+        assert_eq!((fault.caller.as_deref(), fault.callee.as_deref()), (Some("api"), Some("shop")));
+        assert_eq!(fault.call, "POST /pay");
+    }
+}
