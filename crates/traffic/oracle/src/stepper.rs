@@ -335,3 +335,6 @@ impl Stepper {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;
