@@ -110,3 +110,74 @@ pub(crate) fn is_free(entry: &FaultEntry, Scenario { faults, .. }: &Scenario) ->
         && !entry.who.is_late_bound()
         && faults.timeline.iter().all(|given| given.sequence() != entry.sequence())
 }
+
+#[cfg(test)]
+mod tests {
+    use seedstorm_model::fault::{AfterFact, Target};
+
+    use super::*;
+    use crate::tests::{kill, ms, scenario, site};
+
+    #[test]
+    fn each_kind_of_fault_fits_the_calls_at_which_it_makes_a_difference() {
+        let sites = [
+            "write /wal",
+            "fsync /wal",
+            "read /config",
+            "open /config",
+            "open /libc",
+            "send :80",
+            "recv :80",
+            "accept :80",
+        ];
+        let fits = |aim: Aim, text: &str| {
+            aim.fits(&site(text), text.ends_with("/wal"), |other| sites.contains(&other.to_string().as_str()))
+        };
+        for (kind, expected) in [
+            (FaultKind::Kill, "return write /wal, return fsync /wal, return send :80"),
+            (FaultKind::Pause, "return write /wal, return fsync /wal, return send :80, return recv :80"),
+            (FaultKind::Partition, "return send :80, return recv :80"),
+            (FaultKind::SyncFail, "call fsync /wal"),
+            (FaultKind::DiskFull, "call write /wal"),
+            (FaultKind::ShortWrite, "call write /wal, call send :80"),
+            (FaultKind::ReadError, "call read /config"),
+            (FaultKind::TooManyFiles, "call open /config, call accept :80"),
+        ] {
+            let aim = Aim::of(kind).unwrap();
+            let fitting = sites.iter().filter(|text| fits(aim, text));
+            let anchors: Vec<String> = fitting.map(|text| aim.anchor(&site(text)).to_string()).collect();
+            assert_eq!(anchors.join(", "), expected, "{kind:?}");
+            assert_eq!(aim.lines() > 0, aim.is_after(), "{kind:?}");
+        }
+    }
+
+    #[test]
+    fn an_entry_is_free_unless_the_scenario_says_where_it_strikes() {
+        let between = r#""kill": {"every": "1s", "down": "0s", "strike": "between"}"#;
+        let in_also = format!(r#""also": [{{{between}}}]"#);
+        for (id, faults, expected) in [
+            ("kill-1", "", true),
+            ("kill-1", between, false),
+            ("kill-1", &in_also, true),
+            ("kill.1-3", &in_also, false),
+            ("kill-1", r#""timeline": [{"id": "kill-2", "at": "1s", "kind": {"kill": {}}}]"#, false),
+        ] {
+            let scenario = scenario(&format!(r#""faults": {{{faults}}}"#));
+            assert_eq!(is_free(&kill(id, 0, ms(1)), &scenario), expected, "{id} with {faults}");
+        }
+    }
+
+    #[test]
+    fn an_entry_that_waits_for_a_fact_or_a_role_or_has_no_aim_is_not_free() {
+        let timed = kill("kill-1", 0, ms(1));
+        let after = |fact: &str| Some(AfterFact { fact: fact.to_owned(), plus: Span::ZERO, nth: 1 });
+        for (entry, expected) in [
+            (FaultEntry { after: after(AfterFact::TEST_PROGRESS), ..timed.clone() }, true),
+            (FaultEntry { after: after("elected"), ..timed.clone() }, false),
+            (FaultEntry { who: Target::Role("leader".to_owned()), ..timed.clone() }, false),
+            (FaultEntry { kind: Fault::Wipe {}, ..timed }, false),
+        ] {
+            assert_eq!(is_free(&entry, &scenario(r#""faults": {}"#)), expected, "{entry:?}");
+        }
+    }
+}

@@ -143,3 +143,117 @@ pub fn unreached(stated: BTreeMap<String, Vec<String>>, outcome: &Outcome) -> Ve
     let is_missed = |ids: &[String]| outcome.ending == Ending::Completed && !ids.iter().any(|id| begun.contains(id));
     stated.into_iter().filter(|(_, ids)| is_missed(ids)).map(|(warning, _)| warning).collect()
 }
+
+#[cfg(test)]
+mod tests {
+    use std::rc::Rc;
+
+    use seedstorm_base::time::Span;
+    use seedstorm_model::fault::{AfterFact, FaultEntry};
+
+    use super::*;
+    use crate::tests::{anchor, kill, ms, plan, scenario, site};
+
+    const HERE: (Time, NodeId) = (Time::ZERO, NodeId(0));
+
+    fn watching(text: &str, remaining: u64) -> Anchors {
+        let watch = Watch { entry: 7, anchor: Rc::new(anchor(text)), remaining, is_immediate: true, test: None };
+        Anchors { watches: vec![watch], ..Anchors::default() }
+    }
+
+    #[test]
+    fn a_fault_is_due_at_the_last_occurrence_that_it_waits_for() {
+        let mut anchors = watching("call fsync /wal-#", 2);
+        anchors.reach_call(&site("fsync /wal-1"), HERE);
+        anchors.reach_return(&site("fsync /wal-1"), true, HERE);
+        anchors.reach_call(&site("fsync /index"), HERE);
+        assert!(!anchors.is_due);
+        anchors.reach_call(&site("fsync /wal-2"), HERE);
+        assert!(anchors.is_due);
+        assert!(matches!(anchors.reached[..], [Condition::Anchor(7), Condition::Anchor(7)]));
+    }
+
+    #[test]
+    fn a_delayed_fault_does_not_stop_the_machine() {
+        let mut anchors = watching("line ready", 1);
+        anchors.watches[0].is_immediate = false;
+        anchors.reach_line(b"server ready\n", HERE);
+        assert_eq!((anchors.is_due, anchors.reached.len()), (false, 1));
+    }
+
+    #[test]
+    fn an_anchor_in_a_test_counts_only_during_that_test() {
+        let mut anchors = watching("call send", 1);
+        anchors.watches[0].test = Some("b".into());
+        for (test, is_due) in [("a", false), ("b", true)] {
+            anchors.enter_test(&test.into(), NodeId(0));
+            anchors.reach_call(&site("send :80"), HERE);
+            assert_eq!(anchors.is_due, is_due, "{test}");
+        }
+    }
+
+    #[test]
+    fn an_anchor_with_the_former_port_still_matches() {
+        let mut anchors = watching("call send :1024", 1);
+        anchors.reach_call(&Site { former_port: Some(1024), ..site("send :8080") }, HERE);
+        assert!(anchors.is_due);
+    }
+
+    #[test]
+    fn a_line_is_new_only_if_more_than_its_numbers_differ() {
+        let mut anchors = watching("new line", 9);
+        for line in ["term 1\n", "term 22", "elected"] {
+            anchors.reach_line(line.as_bytes(), HERE);
+        }
+        assert_eq!(anchors.reached.len(), 2);
+    }
+
+    #[test]
+    fn a_sync_always_changes_files_and_reads_and_sockets_never_do() {
+        for (text, has_changed, expected) in [
+            ("fsync /a", false, true),
+            ("open /a", true, true),
+            ("open /a", false, false),
+            ("read /a", true, false),
+            ("close /a", true, false),
+            ("send :80", true, false),
+        ] {
+            let mut anchors = watching("new line", 1);
+            anchors.reach_return(&site(text), has_changed, HERE);
+            let [Passage::Anchor { changes_files, .. }] = anchors.passed[..] else { panic!("{text} is not recorded") };
+            assert_eq!(changes_files, expected, "{text}");
+        }
+    }
+
+    #[test]
+    fn nothing_is_recorded_while_no_fault_waits() {
+        let mut anchors = Anchors::default();
+        anchors.reach_line(b"ready", HERE);
+        assert!(anchors.passed.is_empty());
+    }
+
+    #[test]
+    fn sites_and_output_are_awaited_only_by_a_fault_that_can_begin() {
+        for (text, remaining, expected) in [
+            ("return fsync /wal-#", 1, true),
+            ("line term 5", 1, true),
+            ("new line", 1, true),
+            ("new line", u64::MAX, false),
+            ("call write", 1, false),
+        ] {
+            let is_awaited = watching(text, remaining).awaits_any([site("fsync /wal-3")].iter(), b"boot\nterm 7\n");
+            assert_eq!(is_awaited, expected, "{text}");
+        }
+    }
+
+    #[test]
+    fn only_an_anchor_that_the_scenario_states_gets_a_warning() {
+        let given = r#"{"id": "stop-1", "after": {"fact": "call fsync"}, "kind": {"kill": {}}}"#;
+        let scenario = scenario(&format!(r#""faults": {{"timeline": [{given}]}}"#));
+        let after = Some(AfterFact { fact: "call write".to_owned(), plus: Span::ZERO, nth: 1 });
+        let drawn = FaultEntry { after, ..kill("kill-1", 0, ms(1)) };
+        let warnings = stated(&scenario, &plan(vec![scenario.faults.timeline[0].clone(), drawn]));
+        let expected = "stop-1 did not begin: its target did not reach \"call fsync\" in time";
+        assert_eq!(warnings, BTreeMap::from([(expected.to_owned(), vec!["stop-1".to_owned()])]));
+    }
+}

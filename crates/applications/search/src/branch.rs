@@ -240,3 +240,6 @@ impl Branch {
         self
     }
 }
+
+#[cfg(test)]
+pub(crate) mod tests;

@@ -48,3 +48,36 @@ pub fn with_explicit_plan(scenario: &Scenario, plan: &FaultPlan) -> Scenario {
     }
     scenario
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tests::{kill, ms, plan, scenario};
+
+    #[test]
+    fn the_plan_replaces_the_faults_that_are_drawn() {
+        let plan = plan(vec![kill("kill-1", 0, ms(1))]);
+        let faults =
+            with_explicit_plan(&scenario(r#""faults": {"kill": {"every": "1s", "down": "0s"}}"#), &plan).faults;
+        assert!(faults.kill.is_none());
+        assert_eq!((faults.timeline, faults.seeds.network), (plan.timeline, Some(plan.seeds.network)));
+    }
+
+    #[test]
+    fn an_expected_violation_becomes_a_check() {
+        for checks in ["[]", r#"["durable"]"#] {
+            let mut scenario = scenario(&format!(r#""checks": {checks}"#));
+            scenario.expect = Expect::Violates("durable".to_owned());
+            let explicit = with_explicit_plan(&scenario, &plan(Vec::new()));
+            assert_eq!((explicit.expect, explicit.checks), (Expect::Holds, vec!["durable".to_owned()]));
+        }
+    }
+
+    #[test]
+    fn the_time_between_operations_is_fixed() {
+        for (stated, expected) in [("", Span::secs(2)), (r#", "every": "1s""#, Span::secs(1))] {
+            let scenario = scenario(&format!(r#""run_for": "10s", "workload": {{"clients": 2, "ops": 10{stated}}}"#));
+            assert_eq!(with_explicit_plan(&scenario, &plan(Vec::new())).workload["every"], to_value(&expected));
+        }
+    }
+}

@@ -262,3 +262,101 @@ impl Occurrence {
         self.branch.strike(kind, (at, self.node), (after, near), rng)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use seedstorm_model::process::anchor::Mark;
+
+    use super::*;
+    use crate::branch::tests::branch;
+    use crate::tests::{kill, ms, route};
+
+    fn add(frontier: &mut Frontier, faults: &[FaultEntry], visits: &str) {
+        frontier.add(branch(faults), faults, &route(visits));
+    }
+
+    fn frontier(visits: &str) -> Frontier {
+        let mut frontier = Frontier::new(Seed(0));
+        add(&mut frontier, &[], visits);
+        frontier
+    }
+
+    /// How many of the next branches leave their parent at each millisecond.
+    fn tries(frontier: &mut Frontier, branches: usize) -> BTreeMap<u64, usize> {
+        let mut tries = BTreeMap::new();
+        for branch in std::iter::from_fn(|| frontier.next_branch()).take(branches) {
+            *tries.entry(branch.window[0].0 / Span::ms(1).0).or_default() += 1;
+        }
+        tries
+    }
+
+    #[test]
+    fn there_is_no_branch_unless_a_fault_fits_a_moment() {
+        for visits in ["", "1ms n0 return read /a", "1ms n2 return send :80"] {
+            assert!(frontier(visits).next_branch().is_none(), "{visits}");
+        }
+    }
+
+    #[test]
+    fn the_search_gives_up_if_no_fault_can_begin() {
+        let mut frontier = Frontier::new(Seed(0));
+        add(&mut frontier, &[kill("kill-1", 0, ms(1))], "5ms n1 return send :80");
+        assert!(frontier.next_branch().is_none());
+    }
+
+    #[test]
+    fn a_branch_counts_the_occurrences_on_its_node_at_its_instant() {
+        let route = route("1ms n0 line a; 2ms n0 line a; 2ms n1 line a; 2ms n0 line b; 2ms n0 line a");
+        assert_eq!(locate(&route, 4), (ms(2), AfterFact { fact: "line a".to_owned(), plus: Span::ZERO, nth: 2 }));
+    }
+
+    #[test]
+    fn a_rare_call_is_tried_more_often_than_a_line_or_a_frequent_call() {
+        let frequent = "3ms n0 return send :81;".repeat(17);
+        let mut frontier = frontier(&format!("1ms n0 return send :80; 2ms n0 line ready; {frequent}"));
+        assert_eq!(frontier.moments(), 3);
+        assert_eq!(tries(&mut frontier, 90), BTreeMap::from([(1, 60), (2, 20), (3, 10)]));
+    }
+
+    #[test]
+    fn a_moment_after_a_fault_is_tried_a_third_as_often() {
+        let mut frontier = frontier("1ms n0 return send :80");
+        add(&mut frontier, &[kill("kill-1", 1, ms(1))], "50ms n0 return send :81");
+        assert_eq!(tries(&mut frontier, 40), BTreeMap::from([(1, 30), (50, 10)]));
+    }
+
+    #[test]
+    fn only_the_occurrences_with_the_fewest_faults_before_them_are_tried() {
+        let (mut frontier, faults) = (Frontier::new(Seed(0)), [kill("kill-1", 1, ms(1))]);
+        add(&mut frontier, &faults, "50ms n0 return send :80");
+        add(&mut frontier, &[], "60ms n0 return send :80");
+        add(&mut frontier, &faults, "70ms n0 return send :80");
+        assert_eq!(tries(&mut frontier, 20), BTreeMap::from([(60, 20)]));
+    }
+
+    #[test]
+    fn a_fault_that_has_not_begun_is_not_inherited() {
+        let mut frontier = Frontier::new(Seed(0));
+        frontier.add(branch(&[kill("missed", 1, ms(1))]), &[], &route("50ms n0 return send :80"));
+        assert!(frontier.next_branch().unwrap().faults.iter().all(|(_, entry)| entry.id != "missed"));
+    }
+
+    fn frontier_of_marks(marks: &[(u64, u64, Option<i64>)]) -> Frontier {
+        let marks = marks.iter().map(|&(at, subject, value)| Mark { at: ms(at), subject, value }).collect();
+        let mut frontier = Frontier::new(Seed(0));
+        frontier.add(branch(&[]), &[], &Route { marks, ..Route::default() });
+        frontier
+    }
+
+    #[test]
+    fn only_the_best_guidance_value_is_followed() {
+        let mut frontier = frontier_of_marks(&[(1, 7, Some(3)), (2, 7, Some(5)), (3, 7, Some(5)), (4, 7, Some(4))]);
+        assert_eq!(tries(&mut frontier, 10), BTreeMap::from([(2, 10)]));
+    }
+
+    #[test]
+    fn the_new_assertions_of_one_instant_are_one_moment() {
+        let mut frontier = frontier_of_marks(&[(1, 7, None), (1, 8, None), (2, 8, None), (3, 9, None)]);
+        assert_eq!(tries(&mut frontier, 10), BTreeMap::from([(1, 5), (3, 5)]));
+    }
+}

@@ -15,5 +15,7 @@ mod moments;
 mod profile;
 pub mod route;
 pub mod seeds;
+#[cfg(test)]
+mod tests;
 
 pub use profile::is_for_profile;

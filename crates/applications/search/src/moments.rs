@@ -92,3 +92,58 @@ impl Sites {
         moments
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::branch::tests::branch;
+    use crate::tests::{kill, ms, route};
+
+    fn moments(branch: &Branch, visits: &str) -> Vec<Moment> {
+        Sites::default().moments(branch, &route(visits))
+    }
+
+    #[test]
+    fn lines_and_returns_inside_the_window_are_moments() {
+        let mut branch = branch(&[]);
+        branch.window = [ms(1), ms(5)];
+        let visits = "
+            1ms n0 call send :80; 1ms n1 return recv :80
+            2ms n1 call send :80; 3ms n0 return send :80
+            4ms n0 new line; 4ms n0 line ready
+            5ms n0 return send :80";
+        let found: Vec<_> = moments(&branch, visits).iter().map(|moment| (moment.visit, moment.call)).collect();
+        assert_eq!(found, [(3, Some(0)), (5, None)]);
+    }
+
+    #[test]
+    fn moments_are_alike_in_one_group_at_one_site_after_the_same_change() {
+        for (visits, expected) in [
+            ("1ms n0 return send :80; 2ms n1 return send :80", true),
+            ("1ms n0 return send :80; 2ms n2 return send :80", false),
+            ("1ms n0 return send :80; 2ms n0 return send :81", false),
+            ("1ms n0 return send :80; 2ms n0 return write /a; 3ms n0 return send :80", true),
+            ("1ms n0 return fsync /a; 2ms n1 return write /a; 3ms n1 return fsync /a", false),
+        ] {
+            let moments = moments(&branch(&[]), visits);
+            assert_eq!(moments[0].kind == moments[moments.len() - 1].kind, expected, "{visits}");
+        }
+    }
+
+    #[test]
+    fn a_restarted_node_recovers_until_it_receives_something() {
+        let visits = "
+            1ms n0 return read /a; 20ms n1 return read /a
+            21ms n0 return read /a; 22ms n0 return recv :80; 23ms n0 return read /a";
+        let moments = moments(&branch(&[kill("kill-1", 0, ms(5))]), visits);
+        assert_eq!(moments.iter().map(|it| it.is_in_recovery).collect::<Vec<_>>(), [false, false, true, false, false]);
+        assert_ne!(moments[0].kind, moments[2].kind);
+    }
+
+    #[test]
+    fn the_sites_after_the_eighth_in_a_directory_are_alike() {
+        let visits: String = ('k'..).take(12).map(|name| format!("1ms n0 return read /tmp/{name};")).collect();
+        let kinds: BTreeSet<u64> = moments(&branch(&[]), &visits).iter().map(|moment| moment.kind).collect();
+        assert_eq!(kinds.len(), 9);
+    }
+}

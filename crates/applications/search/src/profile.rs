@@ -193,3 +193,43 @@ pub(crate) fn profile_of(
         outcome => outcome.clone(),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tests::{layout, ms, route};
+
+    /// Node 0 is restarted at 100 ms.
+    fn profile(visits: &str) -> Profile {
+        summarise(&route(visits), &layout(), ms(100), &BTreeSet::from([NodeId(0)]))
+    }
+
+    #[test]
+    fn a_group_has_the_counts_of_its_busiest_node() {
+        let profile = profile(
+            "1ms n0 call write /wal; 1ms n0 return write /wal; 2ms n0 return write /wal
+             3ms n2 new line
+             100ms n1 return write /wal; 101ms n1 return write /wal",
+        );
+        let [(_, usage)] = profile[&0].sites[..] else { panic!("the servers have one site") };
+        assert_eq!((usage.count, usage.last, usage.in_recovery, usage.changes_files), (2, ms(100), 0, true));
+        assert_eq!((profile[&0].has_log, profile[&1].has_log), (false, true));
+    }
+
+    #[test]
+    fn a_recovery_lasts_until_the_node_accepts_a_connection() {
+        let profile = profile("101ms n0 return read /wal; 102ms n0 return accept :80; 103ms n0 return read /wal");
+        let counts: Vec<_> = profile[&0].sites.iter().map(|(site, usage)| (site.call, usage.in_recovery)).collect();
+        assert_eq!(counts, [(Call::Accept, 0), (Call::Read, 1)]);
+    }
+
+    #[test]
+    fn more_than_eight_sites_in_a_directory_become_one() {
+        let sites = |count: usize| {
+            let visits: String = ('k'..).take(count).map(|name| format!("1ms n0 return write /tmp/{name};")).collect();
+            profile(&visits)[&0].sites.iter().map(|(site, usage)| (site.to_string(), usage.count)).collect::<Vec<_>>()
+        };
+        assert_eq!(sites(8).len(), 8);
+        assert_eq!(sites(9), [("write /tmp/*".to_owned(), 9)]);
+    }
+}

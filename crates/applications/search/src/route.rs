@@ -90,3 +90,34 @@ impl Recorder {
         self.route
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use seedstorm_base::rng::Seed;
+    use seedstorm_model::fault::SharedBoot;
+
+    use super::*;
+    use crate::tests::{ms, plan, route};
+
+    #[test]
+    fn a_route_stores_each_anchor_once() {
+        let route = route("1ms n0 call send :80; 2ms n1 line ready; 3ms n1 call send :80");
+        assert_eq!(route.anchors.len(), 2);
+        assert_eq!(route.visits.iter().map(|visit| visit.anchor).collect::<Vec<_>>(), [0, 1, 0]);
+        assert!(!route.is_cut);
+    }
+
+    #[test]
+    fn recording_begins_just_after_the_boot_or_a_later_instant() {
+        let boot = Some(SharedBoot { until: ms(5), seed: Seed(0) });
+        for (boot, after, expected) in
+            [(None, None, Time::ZERO), (boot, Some(ms(3)), ms(5) + Span(1)), (boot, Some(ms(9)), ms(9) + Span(1))]
+        {
+            let mut plan = FaultPlan { boot, ..plan(Vec::new()) };
+            assert!(!is_requested(&plan));
+            request(&mut plan, after);
+            assert!(is_requested(&plan));
+            assert_eq!(plan.timeline[0].at, Some(expected));
+        }
+    }
+}

@@ -157,3 +157,81 @@ pub fn anchor(
     plan.timeline.sort_by_key(|entry| entry.at.unwrap_or(Time::MAX));
     Ok(())
 }
+
+#[cfg(test)]
+mod tests {
+    use seedstorm_base::rng::{Seed, Seeds};
+    use seedstorm_model::fault::{Fault, StrikePoint};
+
+    use super::*;
+    use crate::profile::GroupProfile;
+    use crate::tests::{kill, layout, ms, rng, site};
+
+    /// The servers have reached these sites so often, for the last time at 500 ms.
+    fn profile(sites: &[(&str, u64)]) -> Profile {
+        let usage = |count| Usage { count, last: ms(500), in_recovery: 0, changes_files: false };
+        let sites = sites.iter().map(|&(text, count)| (site(text), usage(count))).collect();
+        Profile::from([(0, GroupProfile { sites, has_log: false })])
+    }
+
+    /// Many draws for a kill of a server that was drawn for `at`, and may wait from 1 ms on.
+    fn draws(profile: &Profile, at: Time) -> Vec<(Time, AfterFact)> {
+        let choices = Choices::of(&kill("kill-1", 0, at), profile, &layout()).unwrap();
+        (0..400).map(|seed| choices.draw([ms(1), at], &mut rng(seed))).collect()
+    }
+
+    #[test]
+    fn a_fault_needs_a_fitting_site_that_its_own_group_has_reached() {
+        for (node, site, count, expected) in
+            [(1, "send :80", 1, true), (2, "send :80", 1, false), (1, "recv :80", 1, false), (1, "send :80", 0, false)]
+        {
+            let profile = profile(&[(site, count)]);
+            let has_choices = Choices::of(&kill("kill-1", node, ms(1)), &profile, &layout()).is_some();
+            assert_eq!(has_choices, expected, "node {node}, {count} times {site}");
+        }
+    }
+
+    #[test]
+    fn a_rare_site_is_drawn_more_often_than_a_frequent_one() {
+        let draws = draws(&profile(&[("send :1", 1), ("send :2", 1_000), ("send :3", 0)]), ms(100));
+        let [rare, frequent, unreached] = [1, 2, 3]
+            .map(|port| draws.iter().filter(|(_, after)| after.fact == format!("return send :{port}")).count());
+        assert!(rare > 3 * frequent && frequent > 0 && unreached == 0, "{rare}, {frequent}, {unreached}");
+    }
+
+    #[test]
+    fn a_fault_keeps_its_time_only_at_a_frequent_site_that_is_still_in_use() {
+        for (count, at, from, last_occurrence) in [(16, 100, 1, 16), (17, 500, 500, 5), (17, 501, 1, 17)] {
+            let draws = draws(&profile(&[("send :80", count)]), ms(at));
+            assert!(draws.iter().all(|(waits_from, _)| *waits_from == ms(from)), "{count} times, at {at} ms");
+            let occurrences: BTreeSet<u64> = draws.iter().map(|(_, after)| after.nth).collect();
+            assert_eq!(occurrences, (1..=last_occurrence).collect());
+        }
+    }
+
+    #[test]
+    fn anchored_entries_wait_until_the_timed_ones_of_their_sequence_are_over() {
+        let profile = profile(&[("send :80", 3)]);
+        for seed in 0..20 {
+            let plan = FaultPlan::without_faults(Seeds::derive(Seed(seed)));
+            let mut entries = [1, 2, 3].map(|number| kill(&format!("kill-{number}"), 0, ms(100 * number)));
+            anchor_sequence(&mut entries, 1, &plan, (&profile, &layout()));
+            assert_eq!((entries[0].at, &entries[0].after), (Some(ms(100)), &None));
+            let (timed, anchored) = entries.split_at(entries.partition_point(|entry| entry.after.is_none()));
+            assert!(!anchored.is_empty());
+            for entry in anchored {
+                assert_eq!(entry.at, Some(ms(100 * timed.len() as u64 + 10)));
+                assert_eq!(entry.kind, Fault::Kill { strike: StrikePoint::Between });
+            }
+        }
+    }
+
+    #[test]
+    fn an_entry_without_a_site_keeps_the_earlier_ones_of_its_sequence_timed() {
+        let timed = [kill("kill-1", 0, ms(100)), kill("kill-2", 2, ms(200))];
+        let mut entries = timed.clone();
+        let plan = FaultPlan::without_faults(Seeds::derive(Seed(0)));
+        anchor_sequence(&mut entries, 0, &plan, (&profile(&[("send :80", 3)]), &layout()));
+        assert_eq!(entries, timed);
+    }
+}
