@@ -14,6 +14,18 @@
 //! }
 //! ```
 //!
+//! This crate mostly re-exports others. In the repository, the code is here:
+//!
+//! | what | module | source |
+//! |---|---|---|
+//! | the scheduler | [`sim`] | `crates/simulator/kernel/src/sim.rs` |
+//! | fault injection | [`fault`] | `crates/simulator/kernel/src/sim/faults.rs` |
+//! | invariants | [`property`] | `crates/simulator/model/src/property.rs`, and `check.rs` of each protocol |
+//! | heartbeats | `protocol::heartbeat` | `crates/state_machines/protocols/src/heartbeat.rs` |
+//! | Paxos | `protocol::paxos` | `crates/state_machines/protocols/src/paxos.rs` |
+//! | Raft | `protocol::raft` | `crates/state_machines/protocols/src/raft.rs` |
+//! | two-phase commit | `protocol::two_phase` | `crates/state_machines/protocols/src/two_phase.rs` |
+//!
 //! The guide in `docs` has tutorials. `mdbook build docs --open` shows it.
 
 pub mod campaign;

@@ -1,11 +1,11 @@
 //! Rules for the source code: who may import whom, what simulated code may not use, and length limits.
 
-use std::collections::{BTreeMap, BTreeSet};
+#[path = "tidy/imports.rs"]
+mod imports;
+
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
-
-/// The page of the guide that says what each crate and module may import.
-const MAP: &str = "docs/src/explanation/map.md";
 
 /// The crates whose behaviour depends on the seed alone.
 const SIMULATED: &[&str] = &[
@@ -89,13 +89,6 @@ struct Source {
 }
 
 impl Source {
-    /// The crate, as the map names it, and the first module of the path in it, such as `crates/simulator/kernel` and `sim`.
-    fn place(&self) -> (&str, &str) {
-        let (folder, path) = self.name.split_once("src/").expect("sources are in src");
-        let folder = if folder.is_empty() { "src" } else { folder.trim_end_matches('/') };
-        (folder, path.split(['/', '.']).next().unwrap_or_default())
-    }
-
     fn is_test(&self) -> bool {
         self.name.ends_with("tests.rs") || self.name.contains("/tests/")
     }
@@ -144,159 +137,8 @@ fn code_of(line: &str) -> &str {
     line.split("//").next().unwrap_or_default()
 }
 
-/// What the map says.
-struct Map {
-    /// The crates, lowest first, with their modules, lowest first.
-    crates: Vec<(String, Vec<String>)>,
-    /// Crates that do not use a crate or a module that stands before them.
-    exceptions: Vec<(String, String)>,
-}
-
-/// The words in backquotes.
-fn quoted(text: &str) -> Vec<String> {
-    text.split('`').skip(1).step_by(2).map(str::to_owned).collect()
-}
-
-impl Map {
-    fn read() -> Self {
-        let page = fs::read_to_string(root().join(MAP)).unwrap();
-        let rows = page.lines().filter_map(|line| line.strip_prefix("| `"));
-        let mut map = Self { crates: Vec::new(), exceptions: Vec::new() };
-        for row in rows {
-            let cells: Vec<Vec<String>> = format!("`{row}").split('|').map(quoted).collect();
-            if row.contains(" does not use ") {
-                map.exceptions.push((cells[0][0].clone(), cells[0][1].clone()));
-            } else {
-                map.crates.push((cells[0][0].clone(), cells[2].clone()));
-            }
-        }
-        map
-    }
-
-    fn crate_rank(&self, name: &str) -> Option<usize> {
-        self.crates.iter().position(|(known, _)| known == name)
-    }
-
-    fn module_rank(&self, of: &str, module: &str) -> Option<usize> {
-        self.crates[self.crate_rank(of)?].1.iter().position(|known| known == module)
-    }
-
-    /// Why this crate and module may not import another, if it may not.
-    fn objection(&self, (folder, module): (&str, &str), (theirs, imported): (&str, &str)) -> Option<String> {
-        let excepted =
-            |what: &str| self.exceptions.iter().any(|(who, whom)| who == folder && (whom == what || whom == imported));
-        let later = if folder == theirs {
-            self.module_rank(folder, imported) > self.module_rank(folder, module)
-        } else {
-            self.crate_rank(theirs) >= self.crate_rank(folder) || excepted(theirs)
-        };
-        later.then(|| format!("{module} of {folder} may not import {imported} of {theirs}"))
-    }
-}
-
-/// The folder of a crate, such as `crates/simulator/base` for `base`.
-fn crate_folder(name: &str) -> Option<String> {
-    let layers = fs::read_dir(root().join("crates")).unwrap().map(|entry| entry.unwrap().file_name());
-    layers.map(|layer| format!("crates/{}/{name}", layer.display())).find(|folder| root().join(folder).is_dir())
-}
-
-/// What a line names of this project, as a crate and a module: `crates/simulator/base` and `time` for
-/// `seedstorm_base::time::Span`.
-fn imports(folder: &str, line: &str) -> Vec<(String, String)> {
-    let mut all = Vec::new();
-    for (start, _) in line.match_indices("::") {
-        let word = |text: &str| text.rsplit(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap_or("").to_owned();
-        let theirs = match word(&line[..start]).as_str() {
-            "crate" => folder.to_owned(),
-            name => match name.strip_prefix("seedstorm_").and_then(crate_folder) {
-                Some(folder) => folder,
-                None => continue,
-            },
-        };
-        let rest = &line[start + 2..];
-        let items = rest.strip_prefix('{').map_or(rest, |list| list.split('}').next().unwrap_or_default());
-        let ends = if rest.starts_with('{') { usize::MAX } else { 1 };
-        let first =
-            |item: &str| item.trim().split(|c: char| !c.is_alphanumeric() && c != '_').next().map(str::to_owned);
-        all.extend(items.split(',').take(ends).filter_map(first).map(|module| (theirs.clone(), module)));
-    }
-    all
-}
-
 fn assert_no_problems(problems: &[String]) {
     assert!(problems.is_empty(), "\n{}\n", problems.join("\n"));
-}
-
-#[test]
-fn crates_and_modules_import_only_those_before_them() {
-    let map = Map::read();
-    let mut problems = Vec::new();
-    for source in sources().iter().filter(|source| !source.is_test()) {
-        let (folder, module) = source.place();
-        if ["lib", "main"].contains(&module) {
-            continue;
-        }
-        if map.module_rank(folder, module).is_none() {
-            problems.push(format!("{}: {module} is missing in {MAP}", source.name));
-        }
-        for (n, line) in source.code.iter().map(|line| code_of(line)).enumerate() {
-            // rustfmt puts the items of a long list on lines of their own.
-            let mut line = line.to_owned();
-            if line.ends_with("::{") {
-                line.extend(
-                    source.code[n + 1..].iter().map(|line| code_of(line)).take_while(|line| line.trim() != "};"),
-                );
-            }
-            // In the file of a module that stands on the map, these are the same.
-            if source.name.ends_with(&format!("src/{module}.rs")) {
-                line = line.replace("super::", "crate::");
-            }
-            for (theirs, imported) in imports(folder, &line) {
-                let objection = map.objection((folder, module), (&theirs, &imported));
-                problems.extend(objection.map(|why| format!("{}:{}: {why}", source.name, n + 1)));
-            }
-        }
-    }
-    assert_no_problems(&problems);
-}
-
-#[test]
-fn the_map_names_what_is_there() {
-    let page = fs::read_to_string(root().join(MAP)).unwrap();
-    let files = quoted(&page).into_iter().filter(|name| name.contains('/') && !name.contains(' '));
-    let missing = files.filter(|name| !root().join(name).exists());
-    let mut problems: Vec<String> = missing.map(|name| format!("{MAP}: there is no {name}")).collect();
-    let modules: BTreeSet<(String, String)> =
-        sources().iter().map(|source| source.place()).map(|(one, other)| (one.to_owned(), other.to_owned())).collect();
-    for (folder, named) in Map::read().crates {
-        let gone = named.into_iter().filter(|name| !modules.contains(&(folder.clone(), name.clone())));
-        problems.extend(gone.map(|name| format!("{MAP}: {folder} has no module {name}")));
-    }
-    assert_no_problems(&problems);
-}
-
-#[test]
-fn an_import_is_recognised_in_each_form() {
-    let found = |line: &str| {
-        let all = imports("crates/simulator/kernel", line).into_iter();
-        all.map(|(folder, module)| format!("{folder} {module}")).collect::<Vec<_>>().join(", ")
-    };
-    assert_eq!(found("use crate::sim::{Sim, Tracer};"), "crates/simulator/kernel sim");
-    assert_eq!(
-        found("use seedstorm_model::{fault, process::Io};"),
-        "crates/simulator/model fault, crates/simulator/model process"
-    );
-    assert_eq!(
-        found("let x: seedstorm_base::time::Span = crate::runner::f();"),
-        "crates/simulator/base time, crates/simulator/kernel runner"
-    );
-    let map = Map::read();
-    let objects = |own, theirs| map.objection(own, theirs).is_some();
-    assert!(!objects(("crates/simulator/kernel", "runner"), ("crates/simulator/kernel", "sim")));
-    assert!(objects(("crates/simulator/kernel", "sim"), ("crates/simulator/kernel", "runner")));
-    assert!(objects(("crates/simulator/kernel", "sim"), ("crates/state_machines/protocols", "raft")));
-    assert!(objects(("crates/state_machines/protocols", "raft"), ("crates/simulator/model", "fault")));
-    assert!(!objects(("crates/state_machines/protocols", "raft"), ("crates/simulator/model", "process")));
 }
 
 #[test]
