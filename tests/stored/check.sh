@@ -15,7 +15,7 @@
 #   histories/      histories of client operations
 #   models/         small models, counted losses, and their reproducers (7d0cfa1d)
 #   programs/       installed programs, client programs, a Maelstrom node, and their reproducers (7d0cfa1d)
-#   applications/   Compose files with a test that tolerates faults, and their reproducers (d9cf7768)
+#   applications/   Compose files with a test that tolerates faults, their reproducers, and a packed image (d9cf7768)
 #   suites/         a project for `test`, with a reproducer, a corpus, shards, accepted findings and a sweep (0.5.0)
 #   expected/       the exit code and the verdict of each command
 #
@@ -146,6 +146,8 @@ check_programs() {
   for name in forgets assertion; do
     expect "reproducer-program-compose-$name" "$seedstorm" replay "$name.reproducer.json" --json
   done
+  tar -xf packed.tar
+  expect reproducer-program-packed "$seedstorm" replay p/run.reproducer.json --json
   cd ../suites || exit 1
   if require redis-server && require /usr/lib/python3/dist-packages/redis; then
     expect reproducer-program-suite "$seedstorm" replay lost-note.reproducer.json --json
