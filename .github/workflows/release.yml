@@ -15,13 +15,9 @@ jobs:
     runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v4
-      - name: Check that the kill matrix is of this version
+      - name: Check that the kill matrix is current
         if: github.ref_type == 'tag'
-        run: |
-          if [ "v$(jq -r .version reports/kill-matrix.json)" != "$GITHUB_REF_NAME" ]; then
-            echo "reports/kill-matrix.json is of another version; run tools/kill_matrix.sh" >&2
-            exit 1
-          fi
+        run: tools/kill_matrix.sh --check
       - name: Install the tools
         run: |
           rustup component add llvm-tools
