@@ -232,3 +232,126 @@ fn up(figure: &Figure) -> Option<f64> {
 fn down(figure: &Figure) -> Option<f64> {
     figure.low.map(|low| figure.value - low)
 }
+
+#[cfg(test)]
+mod tests {
+    use seedstorm_campaign::application_grid::ApplicationGrid;
+    use serde_json::json;
+
+    use super::*;
+    use crate::sweep::Header;
+    use crate::sweep::axis::Axis;
+    use crate::sweep::cell::PartFigures;
+
+    /// A figure whose confidence interval reaches this far to each side.
+    fn figure(value: f64, spread: f64) -> Figure {
+        Figure { value, low: Some(value - spread), high: Some(value + spread), runs: 6, open: 0, above: false }
+    }
+
+    /// The results of a sweep with one cell.
+    fn protocol(figures: &[(&str, Figure)]) -> Results {
+        let metric = |name: &str| {
+            let more_is_better = name == "availability";
+            let unit = if more_is_better { Unit::Share } else { Unit::Seconds };
+            Metric { name: name.to_owned(), about: String::new(), unit, more_is_better }
+        };
+        let metrics = figures.iter().map(|(name, _)| metric(metric_of(name))).collect();
+        let mut cell = Cell::of(0, Vec::new(), &[], &[]);
+        cell.figures = figures.iter().map(|&(name, figure)| (name.to_owned(), figure)).collect();
+        let design = json!({ "about": "", "scenario": { "protocol": "raft" }, "vary": [], "seeds": [0, 6] });
+        Results::new(Header::new(String::new(), None, serde_json::from_value(design).unwrap()), metrics, vec![cell])
+    }
+
+    fn application(figures: &[(&str, Figure)]) -> Results {
+        let mut results = protocol(figures);
+        results.header.design.application = Some(ApplicationGrid::default());
+        results
+    }
+
+    fn worse(now: &Results, before: &Results) -> Vec<String> {
+        compare(now, before, &Tolerance::default()).unwrap().worse.into_iter().map(|it| it.figure).collect()
+    }
+
+    fn is_worse(sweep: fn(&[(&str, Figure)]) -> Results, name: &str, was: Figure, is: Figure) -> bool {
+        worse(&sweep(&[(name, is)]), &sweep(&[(name, was)])) == [name]
+    }
+
+    #[test]
+    fn a_figure_is_worse_if_it_moves_the_wrong_way_by_more_than_the_noise() {
+        for (name, is, expected) in [
+            ("latency.p50", 0.6, true),
+            ("latency.p50", 0.52, false),
+            ("latency.p50", 0.4, false),
+            ("availability", 0.4, true),
+            ("availability", 0.48, false),
+            ("availability", 0.6, false),
+        ] {
+            assert_eq!(is_worse(protocol, name, figure(0.5, 0.02), figure(is, 0.02)), expected, "{name} {is}");
+        }
+    }
+
+    #[test]
+    fn an_application_that_never_recovers_is_worse_although_the_time_has_no_interval() {
+        let was = figure(1.0, 0.1);
+        let unbounded = Figure { low: None, high: None, ..figure(30.0, 0.0) };
+        let never = Figure { open: 6, above: true, ..unbounded };
+        assert!(is_worse(application, "recovery.p50", was, never));
+        assert!(!is_worse(application, "recovery.p50", was, Figure { value: 1.0, ..never }));
+        let [now, before] = [unbounded, was].map(|it| application(&[("recovery.p50", it)]));
+        let undecided = Comparison { compared: 1, open: 1, worse: Vec::new() };
+        assert_eq!(compare(&now, &before, &Tolerance::default()), Ok(undecided));
+    }
+
+    #[test]
+    fn the_times_of_an_application_may_grow_by_a_millisecond_or_one_per_cent() {
+        for (was, is, expected) in [(0.01, 0.0109, false), (0.01, 0.0111, true), (1.0, 1.009, false), (1.0, 1.02, true)]
+        {
+            let (was, is) = (figure(was, 0.0), figure(is, 0.0));
+            assert_eq!(is_worse(application, "latency.p50", was, is), expected, "{is:?}");
+            assert!(is_worse(protocol, "latency.p50", was, is));
+        }
+    }
+
+    #[test]
+    fn a_missing_figure_is_worse_unless_an_application_may_have_dropped_it() {
+        let all = ["availability", "latency.p50", "recovery.p50"].map(|name| (name, figure(0.5, 0.0)));
+        assert_eq!(worse(&protocol(&all[2..]), &protocol(&all)), ["availability", "latency.p50"]);
+        assert_eq!(worse(&application(&all[2..]), &application(&all)), ["availability"]);
+    }
+
+    #[test]
+    fn routes_are_compared_but_the_load_and_background_calls_are_not() {
+        let sweep = |value: f64| {
+            let mut results = application(&[("latency.p50", figure(1.0, 0.0)), ("test_time", figure(value, 0.0))]);
+            let figures = |part| PartFigures { part, figures: [("latency.p50".to_owned(), figure(value, 0.0))].into() };
+            results.cells[0].parts = [Part::Route("GET /".to_owned()), Part::Background].map(figures).into();
+            results
+        };
+        let found = compare(&sweep(2.0), &sweep(1.0), &Tolerance::default()).unwrap();
+        let parts: Vec<_> = found.worse.into_iter().map(|it| it.part).collect();
+        assert_eq!(parts, [Some(Part::Route("GET /".to_owned()))]);
+    }
+
+    #[test]
+    fn the_tolerance_of_a_figure_comes_before_that_of_its_metric_and_the_general_one() {
+        let of = [("latency", "2s"), ("latency.p99", "3s")].map(|(name, it)| (name.to_owned(), it.parse().unwrap()));
+        let tolerance = Tolerance { all: Some("1s".parse().unwrap()), of: of.into() };
+        let sweep =
+            |value| protocol(&["latency.p50", "latency.p99", "recovery.p50"].map(|it| (it, figure(value, 0.0))));
+        let found = compare(&sweep(9.0), &sweep(1.0), &tolerance).unwrap();
+        let allowed: Vec<_> = found.worse.iter().map(|it| (it.figure.as_str(), it.allowed)).collect();
+        assert_eq!(allowed, [("recovery.p50", 1.0), ("latency.p50", 2.0), ("latency.p99", 3.0)]);
+    }
+
+    #[test]
+    fn a_baseline_needs_the_same_grid_and_only_an_application_may_change_its_scenario() {
+        for (before, may_change) in [(protocol(&[]), false), (application(&[]), true)] {
+            let design = || before.header.design.clone();
+            assert_eq!(check(&design(), &before), Ok(()));
+            assert_eq!(check(&Design { scenario: json!({}), ..design() }, &before).is_ok(), may_change);
+            let other_grid = Design { vary: vec![Axis::parse("nodes=3,5").unwrap()], ..design() };
+            assert!(check(&other_grid, &before).unwrap_err().0.contains("its grid differs"));
+            assert!(compare(&before, &before, &Tolerance::default()).unwrap_err().0.contains("no metric in common"));
+        }
+    }
+}
