@@ -242,3 +242,62 @@ impl Search<'_> {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use seedstorm_base::ids::NodeId;
+    use seedstorm_model::fault::Target;
+
+    use super::*;
+
+    const RENAME: &str = "return rename /d/data";
+
+    /// Node 0 renames a file at 100ns and 200ns, and then reads one. Node 1 logs a line after that.
+    fn route() -> Route {
+        let anchors = [RENAME, "return read /d/data", "line ready"].map(|it| Anchor::parse(it).unwrap().unwrap());
+        let visit = |(at, node, anchor)| Visit { at: Time(at), node: NodeId(node), anchor, changes_files: anchor == 0 };
+        let visits = [(100, 0, 0), (200, 0, 0), (210, 0, 1), (220, 1, 2)].map(visit);
+        Route { anchors: anchors.into(), visits: visits.into(), ..Route::default() }
+    }
+
+    fn timed(node: u32) -> FaultEntry {
+        FaultEntry { after: None, who: Target::node(NodeId(node)), ..anchoring::recording_entry() }
+    }
+
+    /// From when on the tied entry waits, for which anchor, and how long after that it begins.
+    fn tie(entry: &FaultEntry, began: u64, route: &Route) -> Option<String> {
+        let FaultEntry { at, after, .. } = tied(entry, Time(began), [route, route], Time::ZERO)?;
+        let AfterFact { fact, plus, nth } = after.unwrap();
+        Some(format!("from {}: {fact} #{nth} + {}", at.unwrap().0, plus.0))
+    }
+
+    #[test]
+    fn a_timed_fault_is_tied_to_the_last_change_or_log_line_of_its_own_node() {
+        assert_eq!(tie(&timed(0), 230, &route()).unwrap(), format!("from 150: {RENAME} #1 + 30"));
+        assert_eq!(tie(&timed(1), 230, &route()).unwrap(), "from 1: line ready #1 + 10");
+    }
+
+    #[test]
+    fn a_fault_is_not_tied_to_a_call_at_its_own_instant() {
+        assert_eq!(tie(&timed(0), 200, &route()).unwrap(), format!("from 1: {RENAME} #1 + 100"));
+        assert_eq!(tie(&timed(0), 100, &route()), None);
+    }
+
+    #[test]
+    fn a_fault_after_the_end_of_an_incomplete_recording_keeps_its_time() {
+        let cut = Route { is_cut: true, ..route() };
+        assert_eq!(tie(&timed(0), 230, &cut), None);
+        assert!(tie(&timed(0), 215, &cut).is_some());
+    }
+
+    #[test]
+    fn a_later_occurrence_of_an_anchor_becomes_the_first_one_after_a_time() {
+        let waiting = |fact: &str, nth| FaultEntry {
+            after: Some(AfterFact { fact: fact.to_owned(), plus: Span(15), nth }),
+            ..timed(0)
+        };
+        assert_eq!(tie(&waiting(RENAME, 2), 215, &route()).unwrap(), format!("from 150: {RENAME} #1 + 15"));
+        assert_eq!(tie(&waiting(RENAME, 1), 115, &route()), None);
+        assert_eq!(tie(&waiting("any repair", 2), 215, &route()), None);
+    }
+}
