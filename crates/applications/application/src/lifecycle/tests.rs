@@ -2,7 +2,7 @@
 
 use seedstorm_base::json;
 use seedstorm_base::rng::{Seed, Seeds};
-use seedstorm_model::failure::{Exit, FailureCause, Symptom};
+use seedstorm_model::failure::{Exit, FailureCause, LoopSymptom, Symptom};
 use seedstorm_model::property::Violation;
 use serde_json::{Value, json};
 
@@ -183,5 +183,39 @@ fn a_trial_reports_its_times_and_an_exit_that_no_role_allows() {
         run.until(501);
         let stopped = run.lifecycle.trial_report().unexpected_exit.map(|(node, _)| node);
         assert_eq!(stopped, (purpose == Purpose::Trial).then_some(run.node("seed")));
+    }
+}
+
+#[test]
+fn an_endless_loop_is_a_finding_after_the_start_up_or_a_fault_and_otherwise_a_mistake() {
+    let (symptom, stack) = (LoopSymptom::NeverWaits(9), vec!["spin".to_owned(), "main".to_owned()]);
+    let program = LoopingProgram { program: "python3".to_owned(), symptom, stack, last_output: String::new() };
+    for (purpose, is_healthy, has_fault, is_finding) in [
+        (Purpose::Check, true, false, true),
+        (Purpose::Check, false, true, true),
+        (Purpose::Check, false, false, false),
+        (Purpose::Trial, true, false, false),
+    ] {
+        let mut run = Run::new(purpose, json!({ "db": { "healthcheck": { "command": "ready" } } }));
+        run.until(300);
+        run.end_command("db", Some(i32::from(!is_healthy)));
+        run.until(301);
+        if has_fault {
+            run.lifecycle.on_fault(run.now, FaultKind::Pause, None);
+        }
+        run.lifecycle.on_event(run.now, run.node("db"), &Event::EndlessLoop(program.clone()));
+        let result = run.try_until(302);
+        assert_eq!(result.is_ok(), is_finding, "{is_healthy} {has_fault} {result:?}");
+        let description = result.map_or_else(
+            |mistake| mistake.message,
+            |_| {
+                let Violation { property, evidence, .. } = run.violation.unwrap();
+                assert_eq!(property, PROGRESS);
+                format!("{evidence:?}")
+            },
+        );
+        for part in ["python3 on db is busy-looping", "the work of 9 system calls", "spin; main", "work_limit"] {
+            assert!(description.contains(part), "{description}");
+        }
     }
 }

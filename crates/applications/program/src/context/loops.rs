@@ -10,8 +10,8 @@ use seedstorm_application::trial::LoopLimits;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::Digest;
 use seedstorm_base::time::Time;
-use seedstorm_kernel::sim::Outcome;
 use seedstorm_model::failure::PROGRESS;
+use seedstorm_model::property::Violation;
 use seedstorm_supervisor::{WORK_LIMIT, Work};
 
 /// How many times the work of the trial run other runs may do at a stretch.
@@ -69,13 +69,66 @@ impl Computation {
     }
 
     /// Removes the influence of real time from the verdict of its run.
-    pub(crate) fn settle(self, outcome: &mut Outcome) {
-        outcome.digest = Digest::default();
-        outcome.digest.record([self.node.0.into(), self.at.0, self.fingerprint, 0]);
-        if let Some(violation) = outcome.violation.as_mut().filter(|violation| violation.property == PROGRESS) {
+    pub(crate) fn settle(self, digest: &mut Digest, violation: Option<&mut Violation>) {
+        *digest = Digest::default();
+        digest.record([self.node.0.into(), self.at.0, self.fingerprint, 0]);
+        if let Some(violation) = violation.filter(|violation| violation.property == PROGRESS) {
             violation.at = self.at;
             let how = "by a second run, because only real processor time shows this loop";
             violation.evidence.values.push(("confirmed".to_owned(), how.to_owned()));
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use seedstorm_model::property::Evidence;
+
+    use super::*;
+
+    fn computation(fingerprint: u64) -> Computation {
+        Computation { node: NodeId(1), at: Time(5), fingerprint }
+    }
+
+    #[test]
+    fn a_computation_is_confirmed_once_a_second_run_has_the_same_one() {
+        let first = computation(1);
+        assert!(!first.is_confirmed(|| None));
+        assert!(!first.is_confirmed(|| Some(computation(2))));
+        assert!(first.is_confirmed(|| Some(first)));
+        assert!(first.is_confirmed(|| panic!("a third run is not needed")));
+        assert!(!computation(2).is_confirmed(|| None));
+    }
+
+    #[test]
+    fn the_verdict_does_not_depend_on_when_real_time_has_stopped_the_loop() {
+        let settled = |fingerprint, property: &str, stopped_at| {
+            let mut digest = Digest::default();
+            digest.record([stopped_at; 4]);
+            let mut violation =
+                Violation { property: property.to_owned(), at: Time(stopped_at), evidence: Evidence::new("") };
+            computation(fingerprint).settle(&mut digest, Some(&mut violation));
+            (digest, violation)
+        };
+        let (digest, violation) = settled(1, PROGRESS, 70);
+        assert_eq!(violation.at, Time(5));
+        assert!(violation.evidence.get("confirmed").unwrap().starts_with("by a second run"));
+        assert_eq!(settled(1, PROGRESS, 80), (digest, violation));
+        assert_ne!(settled(2, PROGRESS, 70).0, digest);
+        let (_, other) = settled(1, "linearizable", 70);
+        assert_eq!((other.at, other.evidence.get("confirmed")), (Time(70), None));
+    }
+
+    #[test]
+    fn other_runs_may_do_ten_times_the_work_of_the_trial_but_no_less_than_the_default() {
+        let mut loops = Loops::default();
+        let mut limits_after = |calls, readings, has_spun| {
+            loops.add_work(Work { calls, readings, has_spun });
+            let LoopLimits { work, readings, may_spin } = loops.limits();
+            (work, readings, may_spin)
+        };
+        assert_eq!(limits_after(WORK_LIMIT / 10, 0, false), (None, None, false));
+        assert_eq!(limits_after(WORK_LIMIT, 7, true), (Some(WORK_LIMIT * 10), Some(70), true));
+        assert_eq!(limits_after(1, 1, false), (Some(WORK_LIMIT * 10), Some(70), true));
     }
 }

@@ -87,7 +87,7 @@ pub(crate) fn confirm(
         context.loops.too_long
     };
     if computation.is_confirmed(repeat) {
-        computation.settle(&mut result.outcome);
+        computation.settle(&mut result.outcome.digest, result.outcome.violation.as_mut());
     } else if stop.is_some_and(|stop| stop.load(Ordering::Relaxed)) {
         result.interrupted = true;
     } else {

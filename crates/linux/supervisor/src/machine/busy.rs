@@ -415,3 +415,59 @@ impl<W: World> Machine<W> {
         (self.now + rest).min(self.scheduler.next_event().map_or(u64::MAX, |(time, _)| time))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MS: u64 = 1_000_000;
+
+    /// A time slice of 160 calls by thread 0.
+    fn slice(polls: u64, closed_reads: u64, bytes: u64) -> Slice {
+        let pollers = (polls + closed_reads > 0).then_some(0).into_iter().collect();
+        Slice { calls: 160, bytes, polls, closed_reads, pollers }
+    }
+
+    /// Ends a slice at this millisecond, while this many threads are runnable. Returns for how long the machine rests.
+    fn end(period: &mut Period, millisecond: u64, slice: Slice, threads: usize) -> u64 {
+        period.slice = slice;
+        period.end_slice(millisecond * MS, 0..threads)
+    }
+
+    #[test]
+    fn work_counts_calls_and_bytes_but_only_a_sixteenth_of_the_polls() {
+        let mut period = Period::default();
+        end(&mut period, 0, slice(0, 0, 0), 1);
+        assert_eq!(period.work / CALL_WORK, 160);
+        end(&mut period, 1, slice(160, 0, 3 * CALL_WORK), 1);
+        assert_eq!(period.work / CALL_WORK, 160 + 10 + 3);
+    }
+
+    #[test]
+    fn reads_from_a_closed_connection_age_until_a_full_slice_has_none() {
+        let mut period = Period::default();
+        // The second gap is a pause of the machine. The machine rests after it, so the next slice is a short one.
+        for (at, reads, age) in [(0, 160, 0), (1, 160, 1), (60_000, 160, 101), (60_001, 0, 101), (60_002, 0, 0)] {
+            end(&mut period, at, slice(0, reads, 0), 1);
+            assert_eq!(period.closed_for, age * MS, "at {at}ms");
+        }
+    }
+
+    #[test]
+    fn a_machine_rests_only_if_all_its_threads_have_long_made_calls_in_vain() {
+        for (age, slice, threads, rest) in [
+            (1_000, slice(0, 10, 0), 1, 100),
+            (42, slice(0, 10, 0), 1, 10),
+            (1_000, slice(0, 9, 0), 1, 0),
+            (1_000, slice(0, 160, 0), 2, 0),
+            (1_000, slice(10, 0, 0), 1, 2),
+            (100, slice(10, 0, 0), 1, 0),
+            (1_000, slice(9, 0, 0), 1, 0),
+            (1_000, slice(160, 0, 1), 1, 0),
+        ] {
+            let mut period = Period { polling_for: age * MS, closed_for: age * MS, ..Period::default() };
+            let case = (age, slice.polls, slice.closed_reads);
+            assert_eq!(end(&mut period, 0, slice, threads), rest * MS, "{case:?}");
+        }
+    }
+}
