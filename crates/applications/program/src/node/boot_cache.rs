@@ -196,7 +196,7 @@ impl TurnOutput {
                 causality.note_sent(segment, at);
             }
             if has_changes(&self.volumes.updates) || !self.volumes.unix.messages.is_empty() {
-                causality.volumes_changed_at = causality.volumes_changed_at.max(at);
+                causality.note_volume_change(at);
             }
         });
         if volumes.borrow_mut().publish(io.me(), self.volumes) {
@@ -267,8 +267,8 @@ impl CachedServer {
         let volumes = outside.1.borrow_mut().take_unseen(io.me());
         let sockets = outside.1.borrow_mut().sockets.take_news(io.me());
         let has_news = has_changes(&volumes) || !sockets.mail.is_empty();
-        let changed_at = RunContext::with(|context| context.causality.volumes_changed_at).max(io.true_time());
-        let volumes_ahead = if has_news { changed_at.since(io.true_time()) } else { Span::ZERO };
+        let ahead = RunContext::with(|context| context.causality.volumes_ahead_of(io.true_time()));
+        let volumes_ahead = if has_news { ahead } else { Span::ZERO };
         let input = TurnInput { cause, situation, volumes, sockets, volumes_ahead, seed: machine_seed(io) };
         let is_first_packet =
             matches!(input.cause, Cause::Message(..)) && !std::mem::replace(&mut self.has_had_packet, true);

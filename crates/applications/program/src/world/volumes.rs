@@ -7,6 +7,8 @@
 mod replica;
 mod sockets;
 mod start;
+#[cfg(test)]
+mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
