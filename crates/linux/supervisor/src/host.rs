@@ -42,6 +42,40 @@ struct Limits {
     signals: u64,
 }
 
+impl Limits {
+    /// Names the first limit that is too low for any guest.
+    fn check(&self) -> Result<(), String> {
+        let (what, option) = match *self {
+            Self { stack: ..STACK, .. } => (format!("a stack of {} MiB", STACK >> 20), 's'),
+            Self { stack: ..LOWERING_STACK_LIMIT, address_space, .. } if address_space != libc::RLIM_INFINITY => {
+                ("an unlimited stack, which seedstorm needs under `ulimit -v`".to_owned(), 's')
+            }
+            Self { signals: ..SIGNALS, .. } => (format!("{SIGNALS} queued signals"), 'i'),
+            _ => return Ok(()),
+        };
+        Err(format!("the real machine does not allow {what}; raise `ulimit -H{option}`"))
+    }
+
+    /// Names the limit that has caused an error.
+    fn explain(&self, errno: Errno) -> String {
+        let Self { descriptors, address_space, data, file_size, .. } = *self;
+        let what = match errno {
+            libc::EMFILE => format!("allows only {descriptors} open files; raise `ulimit -n`"),
+            libc::ENFILE => "allows no more open files; raise fs.file-max".to_owned(),
+            libc::EAGAIN => "allows no more processes; raise `ulimit -u` or the cgroup's pids.max".to_owned(),
+            libc::EFBIG => {
+                return format!("the real machine allows files of only {} KiB; raise `ulimit -f`", file_size >> 10);
+            }
+            _ if data < address_space => format!("allows a process only {} MiB of data; raise `ulimit -d`", data >> 20),
+            _ if address_space != libc::RLIM_INFINITY => {
+                format!("allows a process only {} MiB of address space; raise `ulimit -v`", address_space >> 20)
+            }
+            _ => "has no more memory; free some, raise vm.max_map_count".to_owned(),
+        };
+        format!("the real machine {what}, or use fewer --jobs")
+    }
+}
+
 fn limits() -> &'static Limits {
     static LIMITS: OnceLock<Limits> = OnceLock::new();
     LIMITS.get_or_init(|| {
@@ -109,15 +143,7 @@ fn check_kernel() -> Result<(), String> {
 pub(crate) fn check_limits() -> Result<(), String> {
     static KERNEL: OnceLock<Result<(), String>> = OnceLock::new();
     KERNEL.get_or_init(check_kernel).clone()?;
-    let (what, option) = match *limits() {
-        Limits { stack: ..STACK, .. } => (format!("a stack of {} MiB", STACK >> 20), 's'),
-        Limits { stack, .. } if stack < real_stack_limit() => {
-            ("an unlimited stack, which seedstorm needs under `ulimit -v`".to_owned(), 's')
-        }
-        Limits { signals: ..SIGNALS, .. } => (format!("{SIGNALS} queued signals"), 'i'),
-        _ => return Ok(()),
-    };
-    Err(format!("the real machine does not allow {what}; raise `ulimit -H{option}`"))
+    limits().check()
 }
 
 /// How many descriptors a process of the host may have.
@@ -147,21 +173,7 @@ pub(crate) fn is_shortage(errno: Errno) -> bool {
 
 /// Says which limit has caused such an error, and how to raise it.
 pub(crate) fn limit_reached(errno: Errno) -> String {
-    let Limits { descriptors, address_space, data, file_size, .. } = *limits();
-    let what = match errno {
-        libc::EMFILE => format!("allows only {descriptors} open files; raise `ulimit -n`"),
-        libc::ENFILE => "allows no more open files; raise fs.file-max".to_owned(),
-        libc::EAGAIN => "allows no more processes; raise `ulimit -u` or the cgroup's pids.max".to_owned(),
-        libc::EFBIG => {
-            return format!("the real machine allows files of only {} KiB; raise `ulimit -f`", file_size >> 10);
-        }
-        _ if data < address_space => format!("allows a process only {} MiB of data; raise `ulimit -d`", data >> 20),
-        _ if address_space != libc::RLIM_INFINITY => {
-            format!("allows a process only {} MiB of address space; raise `ulimit -v`", address_space >> 20)
-        }
-        _ => "has no more memory; free some, raise vm.max_map_count".to_owned(),
-    };
-    format!("the real machine {what}, or use fewer --jobs")
+    limits().explain(errno)
 }
 
 /// The values in bytes of some lines of a file in `/proc` about a process, such as `RssAnon:` in `status`.
@@ -175,4 +187,47 @@ pub(crate) fn memory_use<const N: usize>(process: pid_t, file: &str, names: [&st
 #[must_use]
 pub fn host_kernel() -> String {
     fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default().trim().to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NONE: u64 = libc::RLIM_INFINITY;
+    const AMPLE: Limits =
+        Limits { descriptors: 256, address_space: NONE, data: NONE, file_size: NONE, stack: NONE, signals: NONE };
+
+    #[test]
+    fn a_shortage_names_the_limit_that_has_caused_it() {
+        let memory = |address_space: u64, data: u64| Limits { address_space, data, ..AMPLE };
+        for (limits, errno, hint) in [
+            (AMPLE, libc::EMFILE, "only 256 open files; raise `ulimit -n`, or use fewer --jobs"),
+            (AMPLE, libc::ENFILE, "raise fs.file-max"),
+            (AMPLE, libc::EAGAIN, "raise `ulimit -u`"),
+            (Limits { file_size: 4 << 10, ..AMPLE }, libc::EFBIG, "only 4 KiB; raise `ulimit -f`"),
+            (AMPLE, libc::ENOMEM, "has no more memory"),
+            (memory(5 << 20, NONE), libc::ENOMEM, "only 5 MiB of address space; raise `ulimit -v`"),
+            (memory(NONE, 6 << 20), libc::ENOMEM, "only 6 MiB of data; raise `ulimit -d`"),
+            (memory(5 << 20, 6 << 20), libc::ENOMEM, "`ulimit -v`"),
+            (memory(7 << 20, 6 << 20), libc::ENOMEM, "`ulimit -d`"),
+        ] {
+            let message = limits.explain(errno);
+            assert!(is_shortage(errno) && message.contains(hint), "{message}");
+        }
+        assert!(!is_shortage(libc::ENOENT));
+    }
+
+    #[test]
+    fn a_limit_that_no_guest_can_run_with_is_named_at_the_start() {
+        assert_eq!(Limits { stack: STACK, signals: SIGNALS, ..AMPLE }.check(), Ok(()));
+        assert_eq!(Limits { address_space: 1 << 30, ..AMPLE }.check(), Ok(()));
+        for (limits, hint) in [
+            (Limits { stack: STACK - 1, ..AMPLE }, "a stack of 8 MiB; raise `ulimit -Hs`"),
+            (Limits { stack: STACK, address_space: 1 << 30, ..AMPLE }, "under `ulimit -v`; raise `ulimit -Hs`"),
+            (Limits { signals: SIGNALS - 1, ..AMPLE }, "256 queued signals; raise `ulimit -Hi`"),
+        ] {
+            let message = limits.check().unwrap_err();
+            assert!(message.ends_with(hint), "{message}");
+        }
+    }
 }
