@@ -134,6 +134,17 @@ mod tests {
     }
 
     #[test]
+    fn a_failed_operation_is_refused_and_an_unknown_one_gets_no_reply() {
+        let own = |f: &str| Call { f: f.to_owned(), key: json!(1), value: json!(2), is_final: false }.to_op();
+        let refused = Ok(Some(Reply::Refused(FAILED)));
+        assert_eq!(Completion::Unknown.reply_to(&own("pay")), Ok(None));
+        assert_eq!(Completion::Failed.reply_to(&own("pay")), refused);
+        assert_eq!(Completion::Failed.reply_to(&Kv::parse_op("get k1").unwrap()), Ok(Some(Reply::Busy)));
+        assert_eq!(Completion::Done(json!(false)).reply_to(&own("cas")), refused);
+        assert!(matches!(Completion::Done(json!(false)).reply_to(&own("pay")), Ok(Some(Reply::Answer(_)))));
+    }
+
+    #[test]
     fn an_own_operation_and_its_result_reach_the_history() {
         let call = Call { f: "pay".to_owned(), key: json!(1), value: json!({ "to": "a" }), is_final: false };
         let op = call.to_op();

@@ -63,3 +63,61 @@ impl Checker {
 const CONFINED: &str = "; it ran in a simulated machine, where it can read only the installed system, the working \
                         directory, the directory of its script, and the files that its command names, and where it \
                         does not get your environment variables";
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Stands for a checker that prints its two arguments, to standard output and to standard error.
+    fn echo(command: &CheckerCommand, _: &str) -> Result<CheckerOutput, String> {
+        let [stdout, stderr] = command.args.clone().try_into().map_err(|_| "it was interrupted")?;
+        Ok(CheckerOutput { exit: "exited with code 1".to_owned(), stdout, stderr })
+    }
+
+    fn judge(arguments: &str) -> Result<(Evaluation, Option<String>), String> {
+        Checker::new(&format!("check {arguments}"), Some(echo)).unwrap().judge(&[])
+    }
+
+    fn verdict(stdout: &str) -> (Evaluation, Option<String>) {
+        judge(&format!("'{stdout}' ''")).unwrap()
+    }
+
+    #[test]
+    fn the_verdict_is_the_whole_output_or_its_last_line() {
+        for stdout in ["{\n\"valid\": true\n}", "{\"valid\": false}\n{\"valid\": true}\n\n", r#"{"valid?": true}"#] {
+            assert!(matches!(verdict(stdout), (Evaluation::Held, None)), "{stdout}");
+        }
+    }
+
+    #[test]
+    fn a_rejection_names_its_property_and_its_reason() {
+        for (stdout, kind, why) in [
+            (r#"{"valid": false, "why": "5 are lost"}"#, "the checker rejects the history", "5 are lost"),
+            (r#"{"valid": false, "property": "sum", "why": "9"}"#, "the checker reports a violation of sum", "9"),
+            (r#"{"valid": false}"#, "the checker rejects the history", r#"{"valid":false}"#),
+        ] {
+            let (Evaluation::Broken(evidence), None) = verdict(stdout) else { panic!("{stdout}") };
+            assert_eq!((evidence.kind.as_str(), evidence.get("why")), (kind, Some(why)));
+        }
+    }
+
+    #[test]
+    fn an_unknown_verdict_comes_with_a_warning() {
+        for stdout in [r#"{"valid": "unknown", "why": "too long"}"#, r#"{"valid": null, "why": "too long"}"#] {
+            assert!(matches!(verdict(stdout), (Evaluation::Unknown, Some(warning)) if warning.ends_with("too long")));
+        }
+    }
+
+    #[test]
+    fn any_other_output_is_an_error_that_quotes_the_last_line() {
+        for (arguments, expected) in [
+            ("reading 'Traceback\nKeyError\n'", "exited with code 1 without a verdict, after printing \"KeyError\""),
+            ("'{\"valid\": true}\nbye' ''", "after printing \"bye\""),
+            (r#"'{"valid": "true"}' ''"#, "without a verdict"),
+            ("", "check gave no verdict: it was interrupted"),
+        ] {
+            let error = judge(arguments).unwrap_err();
+            assert!(error.contains(expected), "{error}");
+        }
+    }
+}

@@ -121,3 +121,40 @@ fn completion(line: &str, op: &Op) -> Option<Completion> {
         _ => None,
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn read(line: &str) -> Option<Completion> {
+        completion(line, &Op::carrying(r#"{"f": "pay", "value": 5}"#.to_owned()))
+    }
+
+    #[test]
+    fn each_type_of_answer_has_two_names() {
+        for (names, expected) in [
+            (["done", "ok"], Completion::Done(json!([7]))),
+            (["failed", "fail"], Completion::Failed),
+            (["unknown", "info"], Completion::Unknown),
+        ] {
+            for name in names {
+                assert_eq!(read(&json!({ "type": name, "value": [7] }).to_string()).as_ref(), Some(&expected));
+            }
+        }
+    }
+
+    #[test]
+    fn an_answer_without_a_value_returns_the_argument_but_null_is_a_value() {
+        assert_eq!(read(r#"{"type": "done"}"#), Some(Completion::Done(json!(5))));
+        assert_eq!(read(r#"{"type": "done", "value": null}"#), Some(Completion::Done(Value::Null)));
+    }
+
+    #[test]
+    fn other_lines_are_not_answers() {
+        for line in ["connected", r#""done""#, r#"{"value": 7}"#, r#"{"type": 1}"#, r#"{"type": "invoke"}"#] {
+            assert_eq!(read(line), None, "{line}");
+        }
+    }
+}
