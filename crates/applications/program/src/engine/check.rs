@@ -155,3 +155,61 @@ impl Property<Node> for LogMatching {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Nodes 0 and 1 are one cluster, and node 2 is another.
+    fn layout() -> ClusterLayout {
+        ClusterLayout::new(&[("a", 2, 0), ("b", 1, 0)])
+    }
+
+    /// Whether the property is violated when a node reports a fact, such as `elected 3`.
+    fn violates(property: &mut impl Property<Node>, node: u32, fact: &str) -> bool {
+        let mut words = fact.split(' ');
+        let fact = Fact::new(words.next().unwrap(), words.map(str::to_owned).collect());
+        let at = EventContext { now: Time::ZERO, node: NodeId(node), life: 1 };
+        matches!(property.on_fact(at, &NodeFact::Reported(fact)), Evaluation::Broken(_))
+    }
+
+    #[test]
+    fn a_term_has_one_leader_in_each_cluster() {
+        let mut property = ElectionSafety { layout: layout(), leaders: BTreeMap::new() };
+        for (node, fact) in [(0, "elected 16"), (0, "elected 16"), (2, "elected 16"), (1, "elected 17"), (1, "term 16")]
+        {
+            assert!(!violates(&mut property, node, fact), "{node} {fact}");
+        }
+        assert!(violates(&mut property, 1, "elected 0x10"));
+    }
+
+    #[test]
+    fn an_index_has_one_content_in_each_cluster() {
+        let mut property = LogMatching { layout: layout(), entries: BTreeMap::new() };
+        for (node, fact) in [(0, "entry 1 x y"), (1, "entry 1 x y"), (2, "entry 1 z z"), (1, "entry 2 z z")] {
+            assert!(!violates(&mut property, node, fact), "{node} {fact}");
+        }
+        assert!(violates(&mut property, 1, "entry 1 x z"));
+    }
+
+    #[test]
+    fn a_restart_may_take_a_term_back_as_far_as_the_last_election_among_peers() {
+        let node = NodeId(0);
+        let boot = || WorldEvent::Boot { node, life: 2 };
+        let crash = |lost_disk| WorldEvent::Crash { node, lost_disk };
+        for (has_peers, events, lowest) in [
+            (true, &[][..], 5),
+            (true, &[crash(false), boot()], 3),
+            (true, &[crash(true), boot()], 0),
+            (false, &[crash(false), boot()], 0),
+        ] {
+            let mut property = MonotoneTerms(vec![Terms { has_peers, ..Terms::default() }]);
+            assert!(!violates(&mut property, 0, "elected 3") && !violates(&mut property, 0, "term 5"));
+            for event in events {
+                property.on_world_event(Time::ZERO, event);
+            }
+            let first_allowed = (0..9).find(|term| !violates(&mut property.clone(), 0, &format!("term {term}")));
+            assert_eq!(first_allowed, Some(lowest), "{has_peers} {events:?}");
+        }
+    }
+}
