@@ -155,6 +155,7 @@ time.sleep(99)
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn drawn_faults_wait_too_and_shrinking_keeps_what_they_wait_for() {
     let pause = json!({ "every": "50ms", "lasts": "20ms", "who": 1 });
     let kill = json!({ "every": "300ms", "down": "0s", "who": 1, "after": { "fact": "call rename /var/lib/new" } });

@@ -139,6 +139,7 @@ fn a_wrong_table_is_refused_with_its_field() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_bank_on_redis_needs_its_transactions() {
     if !require_programs_of("program/redis-py") {
         return;

@@ -197,14 +197,22 @@ fn a_limit_of_the_host_ends_the_run_and_is_named() {
     for (limit, script, hint) in [
         ("-n 256", OPENS, "allows only 256 open files; raise `ulimit -n`"),
         ("-n 256", "bash -c 'exec 300>/dev/null'; sleep 9", "raise `ulimit -n`"),
-        ("-v 600000", ALLOCATES, "raise `ulimit -v`"),
-        ("-d 600000", ALLOCATES, "raise `ulimit -d`"),
         ("-f 4000", "head -c 9000000 /dev/zero >/tmp/big; sleep 9", "raise `ulimit -f`"),
         ("-s 4096", "sleep 9", "raise `ulimit -Hs`"),
         ("-i 0", "sleep 9", "raise `ulimit -Hi`"),
     ] {
         let said = run_limited(limit, script, json!({}));
         assert!(said.code == 2 && said.err.contains(hint), "{limit}: {}{}", said.out, said.err);
+    }
+}
+
+#[test]
+#[ignore = "slow; `.ci/run all` runs it"]
+fn a_limit_of_the_host_on_memory_ends_the_run_and_is_named() {
+    for option in ["-v", "-d"] {
+        let said = run_limited(&format!("{option} 600000"), ALLOCATES, json!({}));
+        let hint = format!("raise `ulimit {option}`");
+        assert!(said.code == 2 && said.err.contains(&hint), "{option}: {}{}", said.out, said.err);
     }
 }
 

@@ -176,6 +176,7 @@ fn a_fault_that_waits_for_the_start_up_strikes_it() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_failure_says_that_a_clock_has_jumped_unless_it_shrinks_without_that() {
     let lab = Sandbox::new();
     let Some(mut scenario) = scenario(&lab, "") else { return };

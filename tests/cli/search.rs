@@ -102,6 +102,7 @@ fn crashes_says_when_it_has_tested_nothing() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn shrinking_ties_a_timed_fault_to_the_call_before_it() {
     let script = SWAP.replace("mv new data", "sleep 0.0001; mv new data");
     let pause = |id: &str, at: &str| json!({ "id": id, "at": at, "lasts": "33ms", "who": 1, "kind": { "pause": {} } });

@@ -40,6 +40,7 @@ impl Project {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn the_skill_leads_from_a_weak_test_to_a_regression_test() {
     let packages = ["redis", "pytest"].map(|name| format!("/usr/lib/python3/dist-packages/{name}"));
     if !require("redis-server") || !require("/usr/bin/jq") || !packages.iter().all(|package| require(package)) {

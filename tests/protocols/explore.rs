@@ -96,6 +96,7 @@ fn every_search_counts_the_states_that_stateright_counts() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn the_models_that_come_with_seedstorm_hold() {
     let results = document(Desk::new().run(&["gate", "scenarios/explore", "--json"]));
     let states =

@@ -340,6 +340,7 @@ const PROFILES: [(&str, &[&str]); 14] = [
 ];
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn the_first_failure_of_each_bug_shrinks_to_a_few_faults_that_correct_code_survives() {
     let bugs = PROFILES.into_iter().flat_map(|(scenario, bugs)| bugs.iter().map(move |&bug| (scenario, bug)));
     let (mut count, mut large, mut unfinished) = (0, Vec::new(), Vec::new());

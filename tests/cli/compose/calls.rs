@@ -68,6 +68,7 @@ fn check_pair(lab: &Sandbox, expected: &[&str]) -> String {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn the_server_error_of_one_test_does_not_excuse_a_parallel_one() {
     if require(PYTHON) {
         let lab = with_store("parallel.py", ", x-seedstorm: {exempt: kill}");

@@ -109,6 +109,7 @@ fn shrinking_keeps_the_assertion() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_stored_failure_is_recognized_after_an_edit_and_told_from_another() {
     let Some(lab) = with_reproducer() else { return };
     let state = || expect(&lab, 1, "gate --corpus corpus --json").json()["corpus"][0]["now"]["state"].clone();

@@ -108,6 +108,7 @@ fn failures_before_the_tests_say_what_to_do() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn it_proposes_stand_ins_for_a_built_database_and_a_compiled_program() {
     if require("/usr/lib/postgresql") {
         let compose = "services:

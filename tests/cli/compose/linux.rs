@@ -35,6 +35,7 @@ assert time.time() - start > 8 * 0.016
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_file_in_a_shared_volume_is_never_from_the_future() {
     let compose = "services:
   writer: {command: ./write.sh, volumes: ['v:/v']}

@@ -54,27 +54,38 @@ fn the_first_write_to_a_killed_server_succeeds_as_on_linux() {
     }
 }
 
-#[test]
-fn each_kind_of_loop_is_a_finding_that_replays() {
+fn assert_loop_is_a_finding_that_replays(code: &str, settings: &str, symptom: &str) {
     if !require("/usr/bin/python3") {
         return;
     }
+    let lab = after_kill(code, true, settings);
+    let gate = expect(&lab, 3, "gate compose.yaml --seeds 2 --jobs 1 --no-shrink --no-reports");
+    assert_has(&gate.out, &["progress", "2 of 2 seeds", "python3 on test", symptom, "_PyEval_EvalFrameDefault"]);
+    assert_has(&gate.out, &["last faults f at 2s"]);
+    let reproducer = &lab.files_in("failures")[0];
+    assert_has(&expect(&lab, 3, &format!("replay failures/{reproducer}")).out, &["Replayed exactly"]);
+}
+
+#[test]
+fn a_loop_of_system_calls_is_a_finding_that_replays() {
+    let symptom = "the work of 10000 system calls";
+    assert_loop_is_a_finding_that_replays("while True: os.getppid()", "work_limit: 10000", symptom);
+}
+
+#[test]
+#[ignore = "slow; `.ci/run all` runs it"]
+fn each_other_kind_of_loop_is_a_finding_that_replays() {
     for (code, settings, symptom) in [
         ("while True: link.recv(1)", "", "has read from a closed connection for 30s"),
-        ("while True: os.getppid()", "work_limit: 10000", "the work of 10000 system calls"),
         ("while True: end += 1", "compute_limit: 500ms", "by a second run"),
         ("while True: sum(range(9999)), time.time()", "compute_limit: 500ms", "by a second run"),
     ] {
-        let lab = after_kill(code, true, settings);
-        let gate = expect(&lab, 3, "gate compose.yaml --seeds 2 --jobs 1 --no-shrink --no-reports");
-        assert_has(&gate.out, &["progress", "2 of 2 seeds", "python3 on test", symptom, "_PyEval_EvalFrameDefault"]);
-        assert_has(&gate.out, &["last faults f at 2s"]);
-        let reproducer = &lab.files_in("failures")[0];
-        assert_has(&expect(&lab, 3, &format!("replay failures/{reproducer}")).out, &["Replayed exactly"]);
+        assert_loop_is_a_finding_that_replays(code, settings, symptom);
     }
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_run_waits_to_see_whether_the_loop_of_a_service_ends() {
     if !require("/usr/bin/python3") {
         return;
@@ -112,6 +123,7 @@ fn a_loop_without_a_fault_is_an_error_that_names_the_limit() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn finite_work_finishes_and_raises_the_limit_of_other_runs() {
     let lab = project("services: {test: {command: dd if=/dev/zero of=/dev/null bs=1M count=600}}", &[]);
     expect(&lab, 0, "run compose.yaml --faults none --keep --out run.json");

@@ -191,6 +191,7 @@ volumes: {v: {}}
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn shared_sockets_work_after_a_shared_boot_and_after_kills() {
     let compose = r"
 x-seedstorm: {run_for: 3s, faults: {kill: {every: 700ms, down: 100ms, who: db}}}

@@ -83,6 +83,7 @@ fn a_route_gains_one_round_trip_for_each_of_its_calls() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn retries_agree_with_arithmetic() {
     let all =
         cells(&application("100 0 /pay"), 6, &["payments.errors=40%", "payments.error_route=/charges", "RETRIES=0,2"]);
@@ -106,6 +107,7 @@ fn overlapping_requests_keep_their_own_calls() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_short_load_is_repeated_until_the_application_has_recovered() {
     let lab = application("4 0.01 /sum/1 /about /broken");
     let all = cells(&lab, 1, &["store.outage=2s", "BREAKER=0,5,1000,-1"]);
@@ -121,6 +123,7 @@ fn a_short_load_is_repeated_until_the_application_has_recovered() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_cut_link_makes_requests_wait_and_kills_make_them_fail() {
     let lab = application("50 0.1 /sum/1");
     let cut = &cells(&lab, 1, &["api:store.outage=2s"])[0];
@@ -132,6 +135,7 @@ fn a_cut_link_makes_requests_wait_and_kills_make_them_fail() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn the_counts_of_load_generators_are_those_of_the_sweep() {
     let report = r#"END { f = "{\"seedstorm\": {\"measure\": \"%s\", \"value\": %d}}\n"; printf f f, "sent", all, "failed", bad }"#;
     for (program, options, read) in [
@@ -229,6 +233,7 @@ fn unknown_names_are_refused_with_the_nearest_ones() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_baseline_notices_that_the_application_no_longer_recovers() {
     let lab = application("2 0 /sum/1");
     let command = "sweep compose.yaml --vary store.outage=1s --seeds 6 --metric recovery.p50 --out";

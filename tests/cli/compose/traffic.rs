@@ -70,6 +70,7 @@ fn the_fault_period_does_not_grow_for_a_test_with_a_deadline() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn only_severe_outages_outlast_a_retry_limit() {
     let test =
         "for i in {1..10}; do sleep 0.5; for try in {1..10}; do connect && continue 2; sleep 1; done; exit 1; done";

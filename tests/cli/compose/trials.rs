@@ -165,6 +165,7 @@ fn a_bad_cache_is_harmless_and_a_full_one_is_pruned() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_preemption_begins_inside_a_short_burst() {
     if !require("/usr/bin/python3") {
         return;

@@ -70,6 +70,7 @@ fn flock_excludes_other_services() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn sqlite_works_across_services_under_faults() {
     let compose = r"
 x-seedstorm: {faults: harsh, run_for: 2s}
@@ -156,6 +157,7 @@ services:
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_kill_keeps_the_order_of_private_and_shared_writes() {
     let compose = r"
 x-seedstorm:

@@ -140,6 +140,7 @@ fn change_a_run(results: &mut Value) {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_finished_sweep_is_drawn_again_under_any_version_and_revision() {
     for (field, other, has_other_runs) in
         [("version", "0.0.1", false), ("revision", "abc", false), ("revision", "abc", true)]

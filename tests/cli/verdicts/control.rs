@@ -31,6 +31,7 @@ fn the_checker_of_a_saved_file_runs_in_a_simulated_machine() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_confined_checker_follows_links_and_overwrites_its_files_and_a_changed_verdict_is_explained() {
     let (lab, elsewhere) = (Sandbox::new(), Sandbox::new());
     std::fs::create_dir(elsewhere.path("real")).unwrap();

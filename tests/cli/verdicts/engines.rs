@@ -92,6 +92,7 @@ fn lmdb_needs_its_barrier() {
 
 /// SQLite syncs its database, and then commits by deleting its journal.
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn sqlite_needs_its_barrier() {
     let preloads = json!({ "env": { "LD_PRELOAD": "/seedstorm/project/stub.so" }, "read_only": ["."] });
     let Some((whole, broken)) = store(SQLITE, &json!({})).zip(store(SQLITE, &preloads)) else { return };

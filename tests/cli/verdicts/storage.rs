@@ -55,6 +55,7 @@ fn store() -> Option<Sandbox> {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn four_classic_mistakes_are_found_and_the_careful_store_holds() {
     let Some(lab) = store() else { return };
     for (bug, property) in
