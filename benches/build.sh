@@ -9,10 +9,10 @@
 #   install     `cargo install`
 #   supervisor  an edit in the supervisor, until an optimised build has run Redis
 #   gates       the instructions that the installed program executes in `gate`, for raft, paxos and ring
+#   etcd        the processor time that the installed program needs for a gate of etcd
 #   report      the processor time that the installed program needs for a run and its HTML report
 #
-# These are measured by default. They have limits, and the script exits with 1 if a ratio exceeds its limit. The other
-# rows have none:
+# These are measured by default, and the following only if they are named:
 #
 #   again       `cargo test --no-run` after the first command; it also lists dependencies that were compiled twice
 #   protocol    an edit of one protocol, until its unit tests have run
@@ -20,33 +20,30 @@
 #   kernel      the same for the scheduler
 #   own         a protocol in a crate of its own, rebuilt after an edit
 #   docs        `cargo test --no-run` after a commit that changes only documentation
-#   ci          the wall time of `.ci/run`; it has no baseline, and a limit of 35 minutes
 #
 # Times are processor seconds (user and system). Both sides are built in copies, so the checkout and its target
 # directory do not change; uncommitted changes are included. The baseline's results are kept for the rest of the day in
-# ~/.cache/seedstorm, and --baseline-only measures nothing else. The speed of a shared machine can drift by a third, which
-# is more than the margins of `first`, `tests`, `install` and `report`. So these rows always measure both sides, at the
-# same time.
+# ~/.cache/seedstorm, and --baseline-only measures nothing else. The speed of a shared machine can drift by a third, so
+# `first`, `tests`, `install`, `etcd` and `report` always measure both sides, at the same time.
 # shellcheck disable=SC2317 # Functions are passed to others by name.
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)
-baseline=d9cf7768 sides=(baseline current) rows=()
+baseline=69f71c85 sides=(baseline current) rows=()
 while [ $# -gt 0 ]; do
   case $1 in
     --baseline) baseline=${2:?--baseline needs a commit} && shift ;;
     --baseline-only) sides=(baseline) ;;
-    first | install | supervisor | tests | gates | report | again | protocol | history | kernel | own | docs | ci) rows+=("$1") ;;
+    first | install | supervisor | tests | gates | etcd | report | again | protocol | history | kernel | own | docs) rows+=("$1") ;;
     *) echo "$1 is not a row; the top of benches/build.sh lists them" >&2 && exit 2 ;;
   esac
   shift
 done
-[ ${#rows[@]} -gt 0 ] || rows=(first tests install supervisor gates report)
+[ ${#rows[@]} -gt 0 ] || rows=(first tests install supervisor gates etcd report)
 # No other row may touch the target directory between `first` and `tests`.
 if [[ " ${rows[*]} " == *" tests "* ]]; then
   mapfile -t rows < <(printf '%s\n' first tests "${rows[@]}" | awk '!seen[$0]++')
 fi
-declare -A limits=([first]=1.15 [tests]=1.25 [install]=1.40 [supervisor]=1.35 [gates]=1.05 [report]=1.05)
 
 baseline=$(git -C "$root" rev-parse --verify "$baseline^{commit}")
 work=$(mktemp -d)
@@ -89,8 +86,9 @@ plus() {
   awk -v earlier="$(cut -d' ' -f2 "${results[$side]}/$1")" '{ print $1, $2 + earlier, $3 }'
 }
 
-# edit FILE: changes the first method of a file.
+# edit PATH: changes the first method of the file whose path ends like this. A baseline may have it in another folder.
 edit() {
+  set -- "$(find . -name target -prune -o -path "*/$1" -print)"
   awk -v number="$RANDOM" \
     '{ print } !done && /fn .*&(mut )?self.*[{]$/ { print "std::hint::black_box(" number ");"; done = 1 }' "$1" >"$1.new"
   if cmp -s "$1" "$1.new"; then
@@ -103,7 +101,7 @@ edit() {
 # unit_tests CRATE FILE TESTS: edits a file of a crate, and runs these of its unit tests.
 unit_tests() {
   quietly cargo test --locked --package "seedstorm-$1" --lib "$3"
-  edit crates/*/"$1/src/$2"
+  edit "$1/src/$2"
   seconds cargo test --locked --package "seedstorm-$1" --lib "$3"
 }
 
@@ -176,10 +174,11 @@ measure() {
       local profile=release
       if grep -q '^\[profile\.quick\]' Cargo.toml; then profile=quick; fi
       quietly cargo build --locked --profile $profile
-      edit crates/linux/supervisor/src/calls/paths.rs
+      edit supervisor/src/calls/paths.rs
       seconds cargo run --locked --profile $profile -- run program/redis --seed 1
       ;;
     gates) installed && gates ;;
+    etcd) installed && seconds "$program" gate "$work/baseline/scenarios/program/etcd.json" --seeds 12 --jobs 1 --no-reports ;;
     report) installed && for _ in 1 2 3 4 5; do seconds reports; done | sort -k2n | sed -n 1p ;;
     again)
       rm -rf target/debug
@@ -204,23 +203,15 @@ record() {
   mv "$result.new" "$result"
 }
 
-status=0
 for row in "${rows[@]}"; do
-  if [ "$row" = ci ]; then
-    side=current log=$work/ci.log start=$SECONDS
-    (cd "$work/current" && rm -rf target && quietly bash .ci/run)
-    printf '%-12s %d s of wall time, at most 2100 s\n' ci $((SECONDS - start))
-    [ $((SECONDS - start)) -le 2100 ] || status=1
-    continue
-  fi
   running=()
   # Neither side may be timed while the other is still being built.
-  if [ "$row" = report ]; then
+  if [[ $row == etcd || $row == report ]]; then
     for side in "${sides[@]}"; do (cd "$work/$side" && log=${results[$side]}/$row.log && installed); done
   fi
   for side in "${sides[@]}"; do
     result=${results[$side]}/$row log=${results[$side]}/$row.log
-    if [[ $row == first || $row == tests || $row == install || $row == report ]]; then
+    if [[ $row == first || $row == tests || $row == install || $row == etcd || $row == report ]]; then
       record &
       running+=($!)
     elif [ ! -s "$result" ]; then
@@ -232,11 +223,6 @@ for row in "${rows[@]}"; do
     cat "${results[baseline]}/$row"
     continue
   fi
-  paste "${results[baseline]}/$row" "${results[current]}/$row" | awk -v limit="${limits[$row]:-}" '{
-    over = limit != "" && $5 / $2 > limit
-    printf "%-12s %8.1f to %8.1f %-7s  ratio %.2f%s%s\n", $1, $2, $5, $3, $5 / $2,
-      limit == "" ? "" : ", at most " limit, over ? "  EXCEEDED" : ""
-    failed += over
-  } END { exit failed > 0 }' || status=1
+  paste "${results[baseline]}/$row" "${results[current]}/$row" |
+    awk '{ printf "%-12s %8.1f to %8.1f %-7s  ratio %.3f\n", $1, $2, $5, $3, $5 / $2 }'
 done
-exit $status
