@@ -28,7 +28,7 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      - run: .ci/run unit tokio lint guide
+      - run: .ci/run format unit tokio lint guide
 
   simulations:
     runs-on: ubuntu-24.04
