@@ -17,19 +17,20 @@ STATE_MACHINES = "digests protocols end_to_end cli::run cli::replay cli::gate cl
 PROGRAMS = "end_to_end cli::programs cli::restarts cli::snapshots cli::compose::services cli::compose::tests"
 CALLS = "cli::compose::calls cli::compose::accept cli::compose::corpus cli::compose::request_faults"
 COMMANDS = "end_to_end cli::run cli::replay cli::gate cli::shrink cli::input cli::list cli::report cli::truthful"
+COMMANDS += " cli::exported cli::panic cli::violation"
 
 # The integration tests that a change below a directory selects. The longest match counts.
 TESTS = {
     "crates/simulator": f"kernel {STATE_MACHINES} cli::input cli::kernel",
     "crates/simulator/history": f"{STATE_MACHINES} cli::history cli::recorded",
     "crates/state_machines": f"{STATE_MACHINES} cli::explanations cli::list",
-    "crates/linux": f"machine {PROGRAMS} cli::compose::linux cli::call_faults cli::inside",
+    "crates/linux": f"machine {PROGRAMS} cli::compose::linux cli::call_faults cli::inside cli::portable",
     "crates/linux/debugger": "cli::inside cli::compose::visits",
     "crates/linux/image": "end_to_end cli::compose::images",
     "crates/traffic": f"end_to_end {CALLS} cli::compose::traffic cli::compose::stories",
     "crates/traffic/account": "cli::compose::stories cli::compose::differences cli::compose::outputs",
     "crates/traffic/suite": "cli::compose::runners cli::compose::suite_results cli::compose::selection",
-    "crates/applications": f"{PROGRAMS} {CALLS} cli::verdicts cli::compose::volumes cli::compose::trials",
+    "crates/applications": f"{PROGRAMS} {CALLS} cli::verdicts cli::ready cli::compose::volumes cli::compose::trials",
     "crates/applications/compose": "end_to_end cli::compose",
     "crates/applications/maelstrom": "cli::maelstrom",
     "crates/applications/operations": "cli::clients cli::verdicts cli::history",
@@ -41,12 +42,23 @@ TESTS = {
     "crates/commands/cli/src/commands/sweep": "end_to_end cli::sweep cli::compose::sweeps",
     "crates/linux/supervisor/tests": "machine",
     "docs": "guide",
+    "docs/src/programs/known": "guide cli::known",
+    "docs/src/reference/system-calls": "guide machine",
     "skills": "guide",
     "tests/snapshots": "digests",
     "tests/tidy": "tidy",
 }
 # The parts of `.ci/run` that a change below a directory selects.
-PARTS = {"docs": "guide", "tests/stored": "stored"}
+PARTS = {
+    "crates/applications/application": "stored",
+    "crates/commands/campaign": "stored",
+    "crates/simulator/kernel": "stored",
+    "docs": "guide",
+    # These pages are doctests.
+    "docs/src/how-to/workload": "guide unit",
+    "docs/src/tutorials/first-protocol": "guide unit",
+    "tests/stored": "stored",
+}
 # The targets whose files are in `tests/TARGET` or `tests/TARGET.rs`.
 TARGETS = ["cli", "digests", "end_to_end", "guide", "kernel", "protocols", "tidy"]
 SCRIPTS = [".py", ".sh", ".go", ".cjs", ".js", ".php"]
@@ -80,7 +92,7 @@ def select(root: Path, paths: list[Path]) -> Selection | None:
     selection = Selection()
     for path in paths:
         is_text = path.suffix == ".md" and path.parts[0] not in ["docs", "tests"]
-        tests = ["guide::links", "guide::length"] if is_text else longest_match(TESTS, path) or tests_in(root, path)
+        tests = ["guide::links", "guide::found"] if is_text else longest_match(TESTS, path) or tests_in(root, path)
         if path.parts[0] == "skills" or path == Path("README.md"):
             tests = ["guide"]
         parts = longest_match(PARTS, path)
@@ -103,7 +115,9 @@ def select(root: Path, paths: list[Path]) -> Selection | None:
 def lines(selection: Selection | None) -> list[str]:
     if selection is None:
         return ["everything"]
-    parts = ["format", *(["crates"] if selection.packages else []), "affected", *sorted(selection.parts)]
+    # `unit` must come before the parts that use the optimised build.
+    first = ["format", *(["crates"] if selection.packages else []), *selection.parts & {"unit"}]
+    parts = [*first, "affected", *sorted(selection.parts - {"unit"})]
     result = ["parts " + " ".join(parts), *(f"package {name}" for name in sorted(selection.packages))]
     modules = [name.partition("::") for name in sorted(selection.tests)]
     for target in sorted({target for target, _, _ in modules}):
@@ -112,32 +126,19 @@ def lines(selection: Selection | None) -> list[str]:
     return result
 
 
-def git(*arguments: str) -> str:
-    """Returns what Git prints, which is nothing if it fails."""
-    done = subprocess.run(["git", *arguments], capture_output=True, text=True, check=False)
-    return done.stdout.rstrip("\n")
-
-
-def changed_files(copy: Path) -> tuple[str, list[Path]]:
-    """Returns what the files are compared with, and those whose content differs from it."""
-    in_copy = f"--git-dir={copy / '.git'}"
-    since, base = "the last run that passed", git(in_copy, "rev-parse", "--verify", "--quiet", "refs/passed")
-    if not base:
-        base = git("merge-base", "HEAD", "@{upstream}") or git("rev-parse", "HEAD")
-        since = f"commit {base[:8]}"
-    objects = git("rev-parse", "--path-format=absolute", "--git-path", "objects")
-    names = subprocess.check_output(
-        ["git", in_copy, "diff-tree", "-r", "--name-only", "-z", base, "HEAD"],
-        env=os.environ | {"GIT_ALTERNATE_OBJECT_DIRECTORIES": objects},
-    )
-    return since, [Path(os.fsdecode(name)) for name in names.split(b"\0") if name]
+def changed_files(copy: Path) -> list[Path] | None:
+    """Returns the files that differ from those of the last run that passed, or None if no run has."""
+    command = ["git", f"--git-dir={copy / '.git'}", "diff-tree", "-r", "--name-only", "-z", "refs/passed", "HEAD", "--"]
+    done = subprocess.run(command, capture_output=True, check=False)
+    return [Path(os.fsdecode(name)) for name in done.stdout.split(b"\0") if name] if done.returncode == 0 else None
 
 
 def main() -> None:
     copy = Path(sys.argv[1])
-    since, paths = changed_files(copy)
-    selected = lines(select(copy, paths))
-    print(f"== files that have changed since {since}: {len(paths)}", *selected, sep="\n", file=sys.stderr)
+    paths = changed_files(copy)
+    selected = lines(None if paths is None else select(copy, paths))
+    why = "no run has passed yet" if paths is None else f"files that differ from the last run that passed: {len(paths)}"
+    print(f"== {why}; selected:", *selected, sep="\n", file=sys.stderr)
     print(*selected, sep="\n")
 
 

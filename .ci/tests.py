@@ -30,7 +30,7 @@ class Copy(unittest.TestCase):
 
     def commit(self) -> None:
         self.git("add", "--all")
-        self.git("commit", "--allow-empty", "--message=test")
+        self.git("commit", "--message=test")
 
     def write(self, name: str, text: str) -> None:
         """Every file gets the same old time, as from an archive."""
@@ -75,20 +75,25 @@ class Copy(unittest.TestCase):
         self.assertEqual(self.build().stdout, "one")
         self.assertEqual(list(self.copy.glob("*.log")), [])
 
-    def test_changes_count_from_the_last_run_that_passed_or_else_from_the_commit(self) -> None:
-        def files() -> list[Path]:
-            self.build()
-            self.addCleanup(os.chdir, ROOT)
-            os.chdir(self.checkout)
-            return changed.changed_files(self.copy)[1]
+    def test_a_file_may_become_a_directory(self) -> None:
+        (self.checkout / ".gitignore").unlink()
+        self.write(".gitignore/file", "text")
+        self.assertEqual(self.build().stdout, "one")
+        self.assertEqual((self.copy / ".gitignore/file").read_text(), "text")
 
-        self.say("two")
-        self.write("new.txt", "")
-        self.assertEqual(files(), [Path("new.txt"), Path("src/word.rs")])
+    def test_a_directory_with_other_files_is_refused(self) -> None:
+        done = subprocess.run([ROOT / ".ci/copy", self.directory], cwd=self.checkout, check=False, capture_output=True)
+        self.assertEqual(done.returncode, 2)
+        self.assertTrue((self.checkout / "Cargo.toml").exists())
+
+    def test_changes_count_from_the_last_run_that_passed_even_if_they_are_committed(self) -> None:
+        self.assertIsNone(changed.changed_files(self.copy))
         self.git("-C", str(self.copy), "update-ref", "refs/passed", "HEAD")
-        (self.checkout / "new.txt").unlink()
+        self.write("new.txt", "")
         self.commit()
-        self.assertEqual(files(), [Path("new.txt")])
+        self.say("two")
+        self.build()
+        self.assertEqual(changed.changed_files(self.copy), [Path("new.txt"), Path("src/word.rs")])
 
 
 def selected(*paths: str) -> list[str]:
@@ -119,8 +124,9 @@ class Selection(unittest.TestCase):
 
     def test_the_table_names_directories_and_modules_that_exist(self) -> None:
         """A filter that matches nothing would pass without running a test."""
-        for directory, tests in changed.TESTS.items():
-            self.assertTrue((ROOT / directory).is_dir(), directory)
+        for place in [*changed.TESTS, *changed.PARTS]:
+            self.assertTrue((ROOT / place).is_dir() or (ROOT / f"{place}.md").exists(), place)
+        for tests in changed.TESTS.values():
             for name in set(tests.split()) - {*changed.TARGETS, "machine"}:
                 self.assertTrue((ROOT / "tests" / (name.replace("::", "/") + ".rs")).exists(), name)
 

@@ -20,7 +20,7 @@
 //! |---|---|---|
 //! | the scheduler | [`sim`] | `crates/simulator/kernel/src/sim.rs` |
 //! | fault injection | [`fault`] | `crates/simulator/kernel/src/sim/faults.rs` |
-//! | invariants | [`property`] | `crates/simulator/model/src/property.rs`, and `check.rs` of each protocol |
+//! | invariants | [`property`] | `crates/simulator/model/src/property.rs`, and the protocols' `check.rs` |
 //! | heartbeats | `protocol::heartbeat` | `crates/state_machines/protocols/src/heartbeat.rs` |
 //! | Paxos | `protocol::paxos` | `crates/state_machines/protocols/src/paxos.rs` |
 //! | Raft | `protocol::raft` | `crates/state_machines/protocols/src/raft.rs` |
