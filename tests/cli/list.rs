@@ -1,8 +1,13 @@
 //! Tests of `list`, `schema`, `completions` and the help.
 
+use std::fs;
+use std::path::{Path, PathBuf};
+
 use insta::assert_snapshot;
+use serde_json::{Value, json};
 
 use crate::lab::Sandbox;
+use crate::schema::{first_errors, require_validator};
 
 fn said(args: &[&str]) -> String {
     let said = Sandbox::new().run(args);
@@ -34,11 +39,11 @@ fn lists_fit_in_100_columns() {
 
 #[test]
 fn lists_can_be_printed_as_json() {
-    let all: serde_json::Value = serde_json::from_str(&said(&["list", "--json"])).unwrap();
+    let all: Value = serde_json::from_str(&said(&["list", "--json"])).unwrap();
     let raft = all["protocols"].as_array().unwrap().iter().find(|protocol| protocol["name"] == "raft").unwrap();
-    assert_eq!(raft["params"][1]["default"], serde_json::json!(["150ms", "300ms"]));
+    assert_eq!(raft["params"][1]["default"], json!(["150ms", "300ms"]));
     assert_eq!(all["faults"].as_array().unwrap().len(), 33);
-    let bugs: serde_json::Value = serde_json::from_str(&said(&["list", "bugs", "--json"])).unwrap();
+    let bugs: Value = serde_json::from_str(&said(&["list", "bugs", "--json"])).unwrap();
     assert!(bugs["faults"].is_null() && bugs["protocols"][0]["bugs"][0]["about"].is_string());
 }
 
@@ -51,7 +56,7 @@ fn an_unknown_protocol_gets_a_suggestion() {
 
 #[test]
 fn the_schema_contains_every_protocol() {
-    let schema: serde_json::Value = serde_json::from_str(&said(&["schema"])).unwrap();
+    let schema: Value = serde_json::from_str(&said(&["schema"])).unwrap();
     let names = schema["properties"]["protocol"]["enum"].as_array().unwrap();
     assert!(names.contains(&"raft".into()));
 }
@@ -72,29 +77,26 @@ fn the_help_lists_the_exit_codes() {
 
 #[test]
 fn the_schema_accepts_every_included_scenario() {
-    let validator = |of: &str| {
-        let schema: serde_json::Value = serde_json::from_str(&said(&["schema", of])).unwrap();
-        jsonschema::validator_for(&schema).unwrap()
-    };
-    let (scenarios, sweeps) = (validator("scenarios"), validator("sweeps"));
-    let root = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios");
-    let mut seen = 0;
-    for folder in std::fs::read_dir(root).unwrap() {
-        for file in std::fs::read_dir(folder.unwrap().path()).unwrap() {
-            let path = file.unwrap().path();
-            if path.extension().is_none_or(|extension| extension != "json") {
-                continue;
-            }
-            let validator = if path.parent().unwrap().ends_with("sweeps") { &sweeps } else { &scenarios };
-            let scenario: serde_json::Value = serde_json::from_str(&std::fs::read_to_string(&path).unwrap()).unwrap();
-            let errors: Vec<String> =
-                validator.iter_errors(&scenario).map(|error| format!("{}: {error}", error.instance_path())).collect();
-            assert!(errors.is_empty(), "{}: {}", path.display(), errors.join("\n"));
-            let mut wrong = scenario.clone();
-            wrong["netwrok"] = serde_json::json!({});
-            assert!(!validator.is_valid(&wrong), "{}", path.display());
-            seen += 1;
+    if !require_validator() {
+        return;
+    }
+    let folders = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios")).unwrap();
+    let (sweeps, scenarios): (Vec<PathBuf>, Vec<PathBuf>) = folders
+        .flat_map(|folder| fs::read_dir(folder.unwrap().path()).unwrap().map(|file| file.unwrap().path()))
+        .filter(|path| path.extension().is_some_and(|extension| extension == "json"))
+        .partition(|path| path.parent().unwrap().ends_with("sweeps"));
+    for (kind, paths) in [("sweeps", sweeps), ("scenarios", scenarios)] {
+        assert!(!paths.is_empty());
+        let with_misspelt_twin = |path: &PathBuf| {
+            let valid: Value = serde_json::from_str(&fs::read_to_string(path).unwrap()).unwrap();
+            let mut misspelt = valid.clone();
+            misspelt["netwrok"] = json!({});
+            [valid, misspelt]
+        };
+        let values: Vec<Value> = paths.iter().flat_map(with_misspelt_twin).collect();
+        let errors = first_errors(&serde_json::from_str(&said(&["schema", kind])).unwrap(), &values);
+        for (path, errors) in paths.iter().zip(errors.chunks(2)) {
+            assert!(matches!(errors, [None, Some(_)]), "{}: {errors:?}", path.display());
         }
     }
-    assert!(seen > 0);
 }

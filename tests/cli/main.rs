@@ -38,6 +38,8 @@ mod restarts;
 mod run;
 #[path = "../scale/mod.rs"]
 mod scale;
+#[path = "../schema/mod.rs"]
+mod schema;
 mod search;
 mod servers;
 mod shrink;

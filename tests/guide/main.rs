@@ -15,6 +15,8 @@ mod links;
 mod reference;
 #[path = "../require/mod.rs"]
 mod require;
+#[path = "../schema/mod.rs"]
+mod schema;
 mod settings;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod skill;

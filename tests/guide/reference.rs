@@ -245,6 +245,14 @@ fn documents(folder: &Path) -> String {
 }
 
 #[test]
+fn the_examples_of_settings_are_valid() {
+    if crate::schema::require_validator() {
+        let errors = crate::settings::invalid_examples(&json(root(), "schema scenarios"));
+        assert!(errors.is_empty(), "fix tests/guide/settings:\n{}", errors.join("\n"));
+    }
+}
+
+#[test]
 fn the_reference_is_what_the_program_says() {
     let folder = TempDir::new().unwrap();
     for name in ["scenarios", "tests"] {

@@ -2,12 +2,14 @@
 //!
 //! An outline is Markdown in which a line `@PATH JSON` stands for a setting and an example of its value. Indented lines
 //! after it are further examples. A part of the path in parentheses is not shown. The schema supplies the description,
-//! the default and the nested settings. Generation fails if a setting has no example, or if an example is invalid.
+//! the default and the nested settings. Generation fails if a setting has no example.
 
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
+
+use crate::schema::first_errors;
 
 /// The outlines, by the names of their pages.
 const OUTLINES: [(&str, &str); 3] = [
@@ -116,16 +118,6 @@ impl<'a> Reference<'a> {
         found.unwrap()
     }
 
-    fn validate(&mut self, entry: &Entry<'_>, setting: &Setting<'_>) {
-        let schema = json!({ "$defs": self.schema["$defs"], "allOf": [setting.schema] });
-        let validator = jsonschema::validator_for(&schema).unwrap();
-        for example in &entry.examples {
-            if !serde_json::from_str(example).is_ok_and(|value| validator.is_valid(&value)) {
-                self.problems.push(format!("{}: the example {example} is invalid", entry.path));
-            }
-        }
-    }
-
     fn summary(&self, setting: &Setting<'a>) -> String {
         let default = self.forms(setting.schema).into_iter().map(|form| &form["default"]).find(|it| !it.is_null());
         let is_empty = |value: &&Value| [json!(""), json!([]), json!({})].contains(value);
@@ -174,7 +166,6 @@ impl<'a> Reference<'a> {
 
     fn write_setting(&mut self, page: &mut String, entry: &Entry<'_>) {
         let setting = self.find(entry.path);
-        self.validate(entry, &setting);
         let label = entry.path.rsplit(')').next().unwrap_or_default();
         let _ = writeln!(page, "- **`{label}`**: {}", self.summary(&setting));
         self.details(page, &setting, entry, 2);
@@ -209,4 +200,22 @@ pub(crate) fn pages(schema: &Value) -> Vec<(&'static str, String)> {
     let problems = [reference.problems, missing].concat();
     assert!(problems.is_empty(), "fix tests/guide/settings:\n{}", problems.join("\n"));
     pages
+}
+
+/// The errors in the examples of the outlines.
+pub(crate) fn invalid_examples(schema: &Value) -> Vec<String> {
+    let reference = Reference { schema, described: BTreeSet::new(), problems: Vec::new() };
+    let lines: Vec<String> = OUTLINES.iter().flat_map(|(_, outline)| paragraphs(outline)).collect();
+    // One schema has each setting as a property under its path, and each example is an object with one such property.
+    let (mut properties, mut examples) = (Map::new(), Vec::new());
+    for Entry { path, examples: texts } in lines.iter().filter_map(|line| Entry::parse(line)) {
+        properties.insert(path.to_owned(), reference.find(path).schema.clone());
+        for text in texts {
+            let value: Value = serde_json::from_str(text).unwrap_or_else(|error| panic!("{path}: {text}: {error}"));
+            examples.push(json!({ path: value }));
+        }
+    }
+    assert!(!examples.is_empty());
+    let schema = json!({ "$defs": schema["$defs"], "properties": properties });
+    first_errors(&schema, &examples).into_iter().flatten().collect()
 }

@@ -117,13 +117,15 @@ fn files_that_are_not_reproducers() {
         error_text(&value.to_string()),
         error_text(&without.to_string()),
     ];
-    insta::with_settings!({ filters => [("column [0-9]+", "column N")] }, {
-        insta::assert_snapshot!(all.join("\n"), @r#"
-        line 1, column N: this is not JSON: EOF while parsing an object
-        this is not a reproducer: it has no "scenario" and "plan"
-        this is a scenario, not a reproducer; run it with `seedstorm run`
-        line 1, column N: plan.timeline[0].at: "1" is not a duration: it has no unit; write it as "150ms" (units: ns us ms s min h)
-        line 1, column N: plan: "seeds" is missing
-        "#);
-    });
+    let without_column = |text: String| match text.split_once("column ") {
+        Some((before, after)) => format!("{before}column N{}", after.trim_start_matches(char::is_numeric)),
+        None => text,
+    };
+    insta::assert_snapshot!(all.map(without_column).join("\n"), @r#"
+    line 1, column N: this is not JSON: EOF while parsing an object
+    this is not a reproducer: it has no "scenario" and "plan"
+    this is a scenario, not a reproducer; run it with `seedstorm run`
+    line 1, column N: plan.timeline[0].at: "1" is not a duration: it has no unit; write it as "150ms" (units: ns us ms s min h)
+    line 1, column N: plan: "seeds" is missing
+    "#);
 }
