@@ -198,6 +198,7 @@ mod tests {
         let zap = format!(r#"{{"msg":"no space","stacktrace":"{}"}}"#, r"main.f\n\tmain.go:9\n".repeat(40));
         assert_eq!(last_words(&zap), r#"{"msg":"no space""#);
         assert_eq!([reason(&java), reason(&go)], [Some("java.io.EOFException"), Some("panic: no log")]);
+        assert_eq!(reason("error: retrying\nerror: no space\nExiting\n"), Some("error: no space"), "the last error");
     }
 
     #[test]
