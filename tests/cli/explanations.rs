@@ -18,11 +18,12 @@ fn events(out: &str) -> Vec<&str> {
 }
 
 #[test]
-fn a_run_and_its_replay_begin_with_the_explanation_and_show_one_screen_of_events() {
+fn a_run_and_its_replay_show_one_screen_of_events_and_end_with_the_explanation() {
     let lab = Sandbox::new();
     let run = lab.run(&RUN);
     for said in [&run, &lab.run(&["replay", run.row("reproducer")])] {
-        assert_in_order(&said.out, &["VIOLATED", FIRST_SENTENCE, "The logs", "property says", "Events leading"]);
+        assert_in_order(&said.out, &["Events leading", "property says", "\nVIOLATED", FIRST_SENTENCE, "The logs"]);
+        assert!(said.out.split_once("\nVIOLATED").unwrap().1.lines().count() <= 24, "{}", said.out);
         let events = events(&said.out);
         assert!(events.len() <= 24 && events[2].contains("reports Committed"), "{events:#?}");
     }
@@ -40,12 +41,12 @@ fn the_html_report_and_the_json_document_have_the_explanation() {
 }
 
 #[test]
-fn a_finding_of_a_gate_begins_with_the_explanation_also_after_a_merge() {
+fn a_finding_of_a_gate_has_the_explanation_also_after_a_merge() {
     let lab = Sandbox::new();
     let gate = "gate raft --bug length-only-check --from 95 --seeds 1 --no-shrink --results part.json";
     let gate = lab.run(&gate.split(' ').collect::<Vec<_>>());
     for said in [&gate, &lab.run(&["merge", "part.json"])] {
-        assert_in_order(&said.out, &["VIOLATED: leader_completeness", FIRST_SENTENCE, "committed_in", "replay it:"]);
+        assert_in_order(&said.out, &["VIOLATED: leader_completeness", FIRST_SENTENCE, "The logs", "replay it:"]);
     }
     assert!(lab.read(gate.row("report")).contains(FIRST_SENTENCE));
 }

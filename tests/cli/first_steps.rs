@@ -46,7 +46,8 @@ fn the_first_steps_lead_to_the_page_of_a_violation() {
             let (said, page) = with_browser(&lab, &words);
             assert_eq!(said.code, 1, "{}", said.out);
             assert!(page.contains("VIOLATED") && lab.path(said.row("shrunk")).is_file(), "{}", said.out);
-            assert!(with_browser(&lab, &["replay", said.row("reproducer"), "--open"]).1.contains("VIOLATED"));
+            let reproducer = said.row("replay it:").rsplit(' ').next().unwrap();
+            assert!(with_browser(&lab, &["replay", reproducer, "--open"]).1.contains("VIOLATED"));
         } else if words[..] == ["test", "--", "pytest"] {
             let code = lab.run(&words).code;
             assert!(code == 5 || code == 2, "there is no test, and perhaps no pytest, but the exit code is {code}");
@@ -131,9 +132,7 @@ fn a_built_in_scenario_is_its_file_and_a_file_of_its_name_comes_first() {
     fs::remove_dir(lab.path("paxos")).unwrap();
     lab.write("paxos", &lab.read("calm.json"));
     assert_eq!(digest("paxos"), digest("calm.json"));
-    for (typed, meant) in
-        [("rfat", "raft"), ("raft/flaping", "raft/flapping"), ("scenarios/raft/calm.json", "raft/calm")]
-    {
+    for (typed, meant) in [("rfat", "raft"), ("raft/flaping", "raft/flapping"), ("raft/calm.json", "raft/calm")] {
         let said = lab.run(&["run", typed]);
         assert!(said.code == 2 && said.err.contains(&format!("; {meant} is built in")), "{}", said.err);
     }

@@ -1,11 +1,14 @@
 //! Tests of `gate`, `merge` and `bugs`.
 
+mod bugs;
 mod corpus;
 mod determinism;
 mod doubts;
 mod findings;
 mod input;
 mod outputs;
+mod settings;
+mod stories;
 mod vacuous;
 
 use crate::lab::{CALM, DETECTABLE_BUGS, ProgramOutput, Sandbox};

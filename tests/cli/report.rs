@@ -12,7 +12,7 @@ use serde_json::Value;
 use crate::lab::{Sandbox, swarm};
 
 /// The data that a page contains for its script.
-fn payload(page: &str) -> Value {
+pub(crate) fn payload(page: &str) -> Value {
     let packed = page.split_once("<script id=\"run\" type=\"text/plain\">").unwrap().1;
     let bytes = STANDARD.decode(packed.split_once("</script>").unwrap().0).unwrap();
     let mut text = String::new();
@@ -128,7 +128,8 @@ fn writing_a_page_does_not_change_the_run() {
     let with = lab.run(&["run", "calm.json", "--seed", "3", "--json", "--report", "page.html"]);
     assert_eq!((bare.code, &bare.out), (with.code, &with.out));
     let page = lab.read("page.html");
-    assert!(page.contains("<h1 class=\"good\">HOLDS:") && page.contains("run calm.json --seed 3 --keep"), "{page}");
+    assert!(page.contains("<h1 class=\"good\">HOLDS:"), "{page}");
+    assert!(payload(&page)["replay"].as_str().unwrap().ends_with(" run calm.json --seed 3"));
     let again = lab.run(&["run", "calm.json", "--seed", "3", "--report", "again.html"]);
     assert_eq!((again.code, lab.read("again.html") == page), (0, true), "two pages of the same run are identical");
     let half = lab.run(&["run", "calm.json", "--seed", "3", "--keep", "--out", "r.json", "--force"]);

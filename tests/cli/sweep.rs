@@ -1,6 +1,7 @@
 //! Tests of `sweep`.
 
 mod baseline;
+mod faults;
 mod input;
 mod meaning;
 mod page;
@@ -44,8 +45,8 @@ fn a_sweep_writes_cells_charts_and_a_page() {
     let report = without_numbers(&said.unwrapped());
     for part in [
         "varies network.loss and nodes in the scenario",
-        "grid # cells (# network.loss × # nodes), # runs",
-        "served time share",
+        "grid # cells (# values of network.loss × # values of nodes), # runs",
+        "uptime",
     ] {
         assert!(report.contains(part), "{report}");
     }

@@ -48,8 +48,8 @@ fn measure_blocking(document: &Document, seeds: u64) -> Blocking {
                     sum.blocked += part;
                     sum.transactions += whole;
                 }
-                Reading::Times(times) if measure.name == "blocked_time" => {
-                    sum.times.extend(times.iter().map(|time| time.0));
+                Reading::Waits(waits) if measure.name == "blocked_time" => {
+                    sum.times.extend(waits.ended.iter().map(|time| time.0));
                 }
                 _ => {}
             }

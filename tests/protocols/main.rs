@@ -22,6 +22,7 @@ mod losses;
 mod multi_paxos_cluster;
 mod other_process;
 mod own_protocol;
+mod plausible;
 mod priorities;
 mod promises;
 mod raft_cluster;

@@ -55,7 +55,6 @@ fn invalid_input_is_rejected_with_a_hint() {
         r#"{ "seedstorm": 1, "scenario": "lossy.json", "vary": [{ "path": "nodes", "valus": [3] }] }"#,
     );
     let cases = [
-        ("lossy.json", "nothing varies; give a setting and its values"),
         ("lossy.json --vary network.los=1%,2%", "did you mean network.loss?"),
         ("lossy.json --vary parms.heartbeat=1ms,2ms", "did you mean params.heartbeat?"),
         ("lossy.json --vary network.loss=20%..0%/2%", "the range is empty"),

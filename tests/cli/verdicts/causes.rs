@@ -66,7 +66,8 @@ fn findings_are_grouped_by_the_property_that_a_checker_names() {
 fn a_sweep_names_a_failing_seed_of_each_cell() {
     let lab = Sandbox::new();
     lab.write("s.json", crate::lab::DETECTABLE_BUGS[1].2);
-    let said = expect(&lab, "sweep s.json --bug no-log-check --vary nodes=3,5 --seeds 5 --out o", 0, &["cell 1 (5): "]);
+    let said =
+        expect(&lab, "sweep s.json --bug no-log-check --vary nodes=3,5 --seeds 5 --out o", 0, &["cell 1 (nodes 5): "]);
     for cell in lab.json("o/cells.json")["cells"].as_array().unwrap() {
         let (property, seed) = cell["failing_seeds"].as_object().unwrap().iter().next().unwrap();
         let seed = seed.to_string().replace('"', "");

@@ -1,6 +1,6 @@
 //! The axes that only the sweep of an application has: conditions such as `db.latency`, and Compose variables.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use seedstorm_application::settings::{Conditions, FaultLevel};
 use seedstorm_application::spec::{Application, PROTOCOL, Role};
@@ -83,6 +83,22 @@ fn variables_in(settings: &mut dyn Iterator<Item = (&String, &Value)>) -> Variab
 /// Calls `load` with the variables of these points, since a project may require them.
 pub fn with_variables_of<T>(points: &[&Point], load: impl FnOnce() -> T) -> T {
     with_added(&variables_in(&mut points.iter().copied().flatten()), load).0
+}
+
+/// The names of the variables that a project substitutes, or that its services have in their environments. It is
+/// loaded with the variables of these points.
+///
+/// # Errors
+/// The project cannot be loaded.
+pub fn known_variables(
+    points: &[&Point],
+    load: &dyn Fn() -> Result<Value, ScenarioError>,
+) -> Result<BTreeSet<String>, ScenarioError> {
+    let (loaded, mut known) = with_added(&variables_in(&mut points.iter().copied().flatten()), load);
+    let scenario = loaded?;
+    let layers = scenario["params_of"].as_object().into_iter().flatten();
+    known.extend(layers.filter_map(|(_, layer)| layer["env"].as_object()).flat_map(Map::keys).cloned());
+    Ok(known)
 }
 
 /// The model of a scenario, if it is an application whose traffic a sweep measures.
@@ -227,6 +243,12 @@ impl ApplicationGrid {
         Ok(Some(grid))
     }
 
+    /// Whether an axis sets a variable of this name.
+    #[must_use]
+    pub fn has_variable(&self, name: &str) -> bool {
+        self.variants.iter().any(|(variables, _)| variables.contains_key(name))
+    }
+
     /// The scenario with the variables and the conditions among these settings.
     #[must_use]
     pub fn scenario(&self, base: &Value, settings: &[(&String, &Value)]) -> Value {
@@ -262,7 +284,8 @@ impl ApplicationGrid {
 }
 
 /// Whether a scenario has the preset that a Compose file or a suite gets if it states none.
-fn has_implicit_level(scenario: &Value) -> bool {
+#[must_use]
+pub fn has_implicit_level(scenario: &Value) -> bool {
     let params = &scenario["params"];
     params["containers"] == true && params["fault_level"] == if params["suite"] == true { "timing" } else { "default" }
 }

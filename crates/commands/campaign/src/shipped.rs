@@ -39,11 +39,29 @@ pub fn pages() -> impl Iterator<Item = (&'static str, &'static str)> {
     named("guide/", ".md")
 }
 
-/// The scenario that a path stands for, with its full name. A file of that name comes first, and `raft` is
-/// `raft/default`.
+/// The name of a protocol in scenario files, for a name that people use.
+#[must_use]
+pub fn protocol_name(word: &str) -> &str {
+    match word {
+        "2pc" => "two_phase",
+        "3pc" => "three_phase",
+        other => other,
+    }
+}
+
+/// The scenario that a path stands for, with its full name. A file of that name comes first. `raft` is `raft/default`,
+/// and `scenarios/raft/flapping.json` is `raft/flapping`.
 pub fn scenario(path: &Path) -> Option<(&'static str, &'static str)> {
     let word = path.to_str().filter(|_| path.is_dir() || path.symlink_metadata().is_err())?;
-    scenarios().find(|(name, _)| *name == word || name.strip_suffix("/default") == Some(word))
+    let file = word.trim_start_matches("./").strip_prefix("scenarios/").and_then(|file| file.strip_suffix(".json"));
+    let word = file.filter(|file| file.contains('/')).unwrap_or(word);
+    let (protocol, own) = word.split_once('/').unwrap_or((word, "default"));
+    scenarios().find(|(name, _)| name.split_once('/') == Some((protocol_name(protocol), own)))
+}
+
+/// The built-in protocol that a path names without naming one of its scenarios. Each command then chooses one.
+pub fn protocol(path: &Path) -> Option<&'static str> {
+    scenario(path).filter(|_| path.components().count() == 1)?.0.strip_suffix("/default")
 }
 
 /// The names of the built-in scenarios in a directory such as `scenarios/two_phase`, in the order of their files. There

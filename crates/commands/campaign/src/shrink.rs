@@ -125,6 +125,9 @@ pub struct ShrunkScenario {
     pub doomed_from: Option<Time>,
     /// Why the run fails, in a sentence.
     pub why: String,
+    /// The same without the names of nodes. Those of the shrunk scenario can differ from those of the original run.
+    #[serde(skip)]
+    pub why_without_nodes: String,
     /// Number of runs of the search.
     pub runs: u64,
     /// Number of events in all of these runs.
@@ -254,7 +257,9 @@ fn result_of(search: &mut Search<'_>, reproducer: &Reproducer, before: Size, con
     let (runner, Conclusion { minimality, is_faultless, doomed_from, broke_in, seeds_changed }) =
         (search.runner, conclusion);
     let mut scenario = search.best.scenario.clone();
-    let why = why(&minimality, (scenario.faults.timeline.len(), is_faultless), doomed_from, &search.best.failure);
+    let left = (scenario.faults.timeline.len(), is_faultless);
+    let why_without_nodes = why((&minimality, Element::without_nodes), left, doomed_from, &search.best.failure);
+    let why = why((&minimality, Element::to_string), left, doomed_from, &search.best.failure);
     let mut why = runner.node_names(&scenario).replace_in(&why);
     if let Some(tests) = remaining_tests(&scenario) {
         why += &format!("; {tests}");
@@ -279,6 +284,7 @@ fn result_of(search: &mut Search<'_>, reproducer: &Reproducer, before: Size, con
         before,
         after,
         why,
+        why_without_nodes,
         needed: minimality.needed,
         is_certified: minimality.is_complete,
         doomed_from,
@@ -383,14 +389,14 @@ fn reduce_values(search: &mut Search<'_>, tries: u32) {
 /// Explains why the run fails, in a sentence. `left` faults remain. `is_faultless` says whether the original scenario
 /// fails without any fault, if that is known.
 fn why(
-    minimality: &Minimality,
+    (minimality, describe): (&Minimality, fn(&Element) -> String),
     (left, is_faultless): (usize, Option<bool>),
     point_of_no_return: Option<Time>,
     failure: &Failure,
 ) -> String {
     let (needed, is_complete) = (&minimality.needed, minimality.is_complete);
     let of = |kind: &str| {
-        needed.iter().filter(|part| part.what.kind() == kind).map(|part| part.what.to_string()).collect::<Vec<String>>()
+        needed.iter().filter(|part| part.what.kind() == kind).map(|part| describe(&part.what)).collect::<Vec<String>>()
     };
     let [faults, points, messages] = ["fault", "point", "message"].map(of);
     let listed = |parts: &[String], one: &str, many: &str| match parts {

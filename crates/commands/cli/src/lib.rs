@@ -9,5 +9,6 @@ mod commands;
 pub mod kill;
 mod pipeline;
 pub mod report;
+mod settings;
 pub mod sweep;
 mod terminal;

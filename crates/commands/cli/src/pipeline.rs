@@ -1,6 +1,7 @@
 //! What several commands share: their common options, the stages of a campaign, and the files that they read and save.
 
 pub(crate) mod accept_args;
+pub(crate) mod bug_hunts;
 pub(crate) mod captures;
 pub(crate) mod checker;
 pub(crate) mod ci_output;
@@ -23,7 +24,9 @@ pub(crate) mod run_request;
 pub(crate) mod saved_report;
 pub(crate) mod scenario_campaign;
 pub(crate) mod scenario_files;
+pub(crate) mod set_args;
 pub(crate) mod shard;
+pub(crate) mod state_args;
 pub(crate) mod stored_call;
 pub(crate) mod suite_args;
 pub(crate) mod sweep_files;

@@ -12,13 +12,15 @@
 pub(crate) mod application;
 pub mod axis;
 pub mod baseline;
+mod calm;
 pub mod chart_spec;
 pub mod design;
 pub mod engine;
+mod faults;
 mod file;
+mod grid;
 pub mod journal;
 pub mod metrics;
-mod node_settings;
 pub mod precision;
 pub mod results;
 #[cfg(test)]

@@ -11,6 +11,7 @@ pub(crate) mod progress;
 pub(crate) mod shell;
 pub(crate) mod spinner;
 pub(crate) mod stop_timer;
+pub(crate) mod sweep_progress;
 pub(crate) mod test_process;
 pub(crate) mod ticker;
 pub(crate) mod time_limit;

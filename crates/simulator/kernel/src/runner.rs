@@ -21,6 +21,7 @@ mod settings;
 pub mod setup_mistake;
 #[doc(hidden)]
 pub mod stepwise;
+mod timeouts;
 mod typed;
 
 use std::sync::atomic::AtomicBool;
@@ -48,6 +49,7 @@ use seedstorm_model::property::PropertyInfo;
 use seedstorm_model::protocol::{BugInfo, GivenUp, OwnFact, Protocol, ProtocolInfo};
 
 pub use of_protocol::ProtocolRunner;
+pub use timeouts::{TightTimeout, tight_timeout};
 pub use typed::{TypedScenario, sim};
 
 /// Properties that the kernel checks itself, for every protocol.
@@ -454,7 +456,12 @@ impl<'r> DrawnRun<'r> {
             return Err(document.add_place(ScenarioError::new("boot", why)));
         }
         scenario.boot = scenario.boot.map(|boot| boot.of(seed));
-        let typed = typed.expect("a scenario is valid only if this check was made");
+        let mut typed = typed.expect("a scenario is valid only if this check was made");
+        // The scenario states the delay, so that its reproducer does too.
+        if let Some(delay) = timeouts::settle_delay(&scenario, &typed.timeouts()) {
+            scenario.settle_delay = Some(delay);
+            typed = runner.typed(&scenario).map_err(|error| document.add_place(error))?;
+        }
         Ok(Self { plan: typed.plan(&scenario, seeds)?, scenario, typed })
     }
 

@@ -42,6 +42,7 @@ pub use validate::{ProtocolNames, own_bugs};
 
 use crate::sim::FailureIdentity;
 use crate::sim::config::{ClockConfig, DiskConfig, EventBudget, NetworkConfig, NodeConfig, Outside, WorldConfig};
+use seedstorm_base::distribution::Distribution;
 use seedstorm_base::rng::{Ratio, Seed};
 use seedstorm_base::time::Span;
 use seedstorm_model::fault::FaultKind;
@@ -106,7 +107,7 @@ pub struct Scenario {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub settle: Option<Span>,
     /// The maximum message delay in the liveness phase, between the nodes that must recover. Default: a delay that the
-    /// network rarely exceeds.
+    /// network rarely exceeds, or a shorter one if the protocol's timeouts need that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub settle_delay: Option<Span>,
     /// How the liveness phase treats the nodes that are not among those that must recover.
@@ -243,12 +244,17 @@ impl Scenario {
     /// that none of its latencies exceeds more often than once in a thousand times.
     #[must_use]
     pub fn settle_delay(&self) -> Span {
+        let longest = || self.latencies().iter().map(|(_, latency)| latency.upper()).max().unwrap_or_default();
+        self.settle_delay.unwrap_or_else(longest)
+    }
+
+    /// The latencies of all links, each with the path of its setting.
+    pub(crate) fn latencies(&self) -> Vec<(&'static str, Distribution)> {
         let network = &self.network;
         let pairs = network.zones.keys().flat_map(|from| network.zones.keys().map(move |to| (from, to)));
-        let zones = pairs.filter_map(|(from, to)| network.latency_between(from, to));
-        let links = network.links.iter().filter_map(|link| link.latency);
-        let longest = zones.chain(links).chain([network.latency]).map(|latency| latency.upper()).max();
-        self.settle_delay.unwrap_or_else(|| longest.unwrap_or_default())
+        let zones = pairs.filter_map(|(from, to)| Some(("network.zones", network.latency_between(from, to)?)));
+        let links = network.links.iter().filter_map(|link| Some(("network.links", link.latency?)));
+        zones.chain(links).chain([("network.latency", network.latency)]).collect()
     }
 
     /// The optional properties to check: those that are listed, and the one that is expected to be violated.
@@ -330,9 +336,11 @@ impl Scenario {
     /// Under a swarm, the probabilities of loss and duplication are drawn too: from a hundredth of the stated value up
     /// to that value.
     fn swarm_network(&mut self, plan_seed: Seed) {
-        if self.faults.swarm {
-            self.network.loss = swarm_odds(plan_seed, "network.loss", self.network.loss);
-            self.network.duplicate = swarm_odds(plan_seed, "network.duplicate", self.network.duplicate);
+        let Self { network: NetworkConfig { loss, duplicate, .. }, faults, .. } = self;
+        for (setting, odds) in [("network.loss", loss), ("network.duplicate", duplicate)] {
+            if faults.swarms(setting) {
+                *odds = swarm_odds(plan_seed, setting, *odds);
+            }
         }
     }
 }

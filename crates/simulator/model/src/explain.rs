@@ -1,6 +1,6 @@
 //! Explanations of violations: a few sentences and a small table, which reports show before the events.
 //!
-//! After a safety property is violated, seedstorm repeats the run, records it up to the violation, and passes the
+//! After a property is violated, seedstorm repeats the run, records it up to the violation, and passes the
 //! [`RunRecord`] to [`Protocol::explain`](crate::protocol::Protocol::explain). Runs that pass record nothing.
 
 use std::fmt::Debug;

@@ -21,11 +21,13 @@ pub use seedstorm_derive::Bugs;
 
 pub mod convergence_bound;
 mod explorable;
+mod timeout;
 
 pub use crate::property::GivenUp;
 #[doc(hidden)]
 pub use explorable::Copier;
 pub use explorable::Explorable;
+pub use timeout::{Needed, Timeout};
 
 /// The configuration that all nodes of a protocol share.
 pub type ConfigOf<P> = <<P as Protocol>::Node as Process>::Config;
@@ -228,6 +230,12 @@ pub trait Protocol: 'static {
         Vec::new()
     }
 
+    /// The timeouts that must be longer than the network's delays. If some messages are too slow for one of them, the
+    /// liveness phase delivers messages sooner. If most are, a failure names the setting.
+    fn timeouts(_config: &ConfigOf<Self>) -> Vec<Timeout> {
+        Vec::new()
+    }
+
     /// The promises that these settings give up. They are named before the first run, and in reports.
     fn gives_up(_config: &ConfigOf<Self>) -> Vec<GivenUp> {
         Vec::new()
@@ -247,6 +255,12 @@ pub trait Protocol: 'static {
     /// Explains why a safety property was violated in this run. Reports show the result before the evidence and the
     /// events. By default, there is no explanation.
     fn explain(_run: &RunRecord<'_, Self::Node>) -> Option<Explanation> {
+        None
+    }
+
+    /// Explains why the nodes of the evidence did not recover after the faults stopped. By default, reports describe
+    /// their leader, their progress and the requests that still wait.
+    fn explain_liveness(_run: &RunRecord<'_, Self::Node>) -> Option<Explanation> {
         None
     }
 

@@ -45,7 +45,7 @@ use seedstorm_model::explain::{Explanation, RunRecord};
 use seedstorm_model::process::{Io, Names, Never, NodeId, NodeStatus, Process, RandomSource, Shared, Span};
 use seedstorm_model::property::ClusterView;
 use seedstorm_model::protocol::convergence_bound::on_slowest_clock;
-use seedstorm_model::protocol::{BugInfo, HealedTiming, ParamError, Protocol, Setup};
+use seedstorm_model::protocol::{BugInfo, HealedTiming, ParamError, Protocol, Setup, Timeout};
 use seedstorm_model::workload::NoClients;
 use swim::{Swim, SwimHeader, Update};
 
@@ -276,8 +276,16 @@ impl Protocol for Heartbeat {
         Some(explain::explain(run))
     }
 
+    fn explain_liveness(run: &RunRecord<'_, Self>) -> Option<Explanation> {
+        Some(explain::liveness(run))
+    }
+
     fn bound(config: &HeartbeatConfig, healed: &HealedTiming) -> Span {
         on_slowest_clock(config.settles_within(healed), healed.drift_ppm)
+    }
+
+    fn timeouts(config: &HeartbeatConfig) -> Vec<Timeout> {
+        config.timeout().into_iter().collect()
     }
 
     fn stability_window(config: &HeartbeatConfig) -> Span {

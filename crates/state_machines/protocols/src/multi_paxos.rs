@@ -59,7 +59,7 @@ use seedstorm_model::explain::{Explanation, RunRecord};
 use seedstorm_model::process::{Io, MonotonicTime, Names, NodeId, NodeStatus, Process, RandomSource, WriteId};
 use seedstorm_model::property::ClusterView;
 use seedstorm_model::protocol::convergence_bound::majority_core;
-use seedstorm_model::protocol::{BugInfo, Explorable, HealedTiming, ParamError, Protocol, Setup};
+use seedstorm_model::protocol::{BugInfo, Explorable, HealedTiming, ParamError, Protocol, Setup, Timeout};
 use seedstorm_model::workload::Workload;
 use std::collections::VecDeque;
 
@@ -280,6 +280,12 @@ impl<M: Service<Self>> Protocol for MultiPaxos<M> {
 
     fn config(setup: &Setup<'_, MultiPaxosParams>) -> Result<MultiPaxosConfig, ParamError> {
         MultiPaxosConfig::new(setup)
+    }
+
+    fn timeouts(config: &MultiPaxosConfig) -> Vec<Timeout> {
+        let params = &config.params;
+        let timeout = crate::settings::election_timeout("election_timeout", params.election_timeout, params.heartbeat);
+        Vec::from_iter((config.acceptors.len() > 1).then_some(timeout))
     }
 
     fn doubts(config: &MultiPaxosConfig, hop: Span) -> Vec<ParamError> {

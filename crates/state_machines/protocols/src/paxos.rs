@@ -48,7 +48,9 @@ use seedstorm_model::property::ClusterView;
 use seedstorm_model::protocol::convergence_bound::{
     CERTAIN, REQUIRED_OPS, attempts_needed, majority_core, on_slowest_clock, parts_per_million,
 };
-use seedstorm_model::protocol::{BugInfo, Bugs, Explorable, HealedTiming, InjectedBug, ParamError, Protocol, Setup};
+use seedstorm_model::protocol::{
+    BugInfo, Bugs, Explorable, HealedTiming, InjectedBug, Needed, ParamError, Protocol, Setup, Timeout,
+};
 pub use workload::{Ask, PaxosWorkload};
 
 /// A value to be decided: the id of the operation that proposed it.
@@ -501,5 +503,11 @@ impl Protocol for Paxos {
         let decision = (range.times(2) + step.times(4)).times(attempts);
         let clients = (healed.timeout + healed.backoff + step.times(2)).times(REQUIRED_OPS);
         on_slowest_clock(decision + config.params.query.times(4) + step.times(2) + clients, healed.drift_ppm)
+    }
+
+    /// Both phases of a ballot must end before its proposer tries again.
+    fn timeouts(config: &PaxosConfig) -> Vec<Timeout> {
+        let (value, needed) = (config.params.backoff_max.times(2), Needed::ForAttempts);
+        vec![Timeout { hops: 4, syncs: 2, needed, ..Timeout::round_trip("backoff_max", value) }]
     }
 }

@@ -39,7 +39,7 @@ use seedstorm_base::ids::{NodeId, NodeSet, OpId};
 use seedstorm_base::time::Span;
 use seedstorm_model::process::{Io, Names, NodeStatus, Process, RandomSource, WriteId};
 use seedstorm_model::property::ClusterView;
-use seedstorm_model::protocol::{BugInfo, Bugs, GivenUp, HealedTiming, ParamError, Protocol, Setup};
+use seedstorm_model::protocol::{BugInfo, Bugs, GivenUp, HealedTiming, ParamError, Protocol, Setup, Timeout};
 
 use bugs::Bug;
 pub use config::{PrimaryBackupConfig, PrimaryBackupParams, Recovery, Replication};
@@ -181,6 +181,10 @@ impl Protocol for PrimaryBackup {
 
     fn config(setup: &Setup<'_, PrimaryBackupParams>) -> Result<PrimaryBackupConfig, ParamError> {
         PrimaryBackupConfig::new(setup)
+    }
+
+    fn timeouts(config: &PrimaryBackupConfig) -> Vec<Timeout> {
+        config.monitor.timeouts("monitor.election_timeout", Some(config.params.timeout))
     }
 
     fn doubts(config: &PrimaryBackupConfig, hop: Span) -> Vec<ParamError> {

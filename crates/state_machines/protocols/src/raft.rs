@@ -67,7 +67,7 @@ use seedstorm_base::time::Span;
 use seedstorm_model::explain::{Explanation, RunRecord};
 use seedstorm_model::process::{Io, MonotonicTime, Names, NodeId, NodeStatus, Process, RandomSource, Shared, WriteId};
 use seedstorm_model::property::ClusterView;
-use seedstorm_model::protocol::{BugInfo, Explorable, GivenUp, HealedTiming, ParamError, Protocol, Setup};
+use seedstorm_model::protocol::{BugInfo, Explorable, GivenUp, HealedTiming, ParamError, Protocol, Setup, Timeout};
 use seedstorm_model::workload::Workload;
 
 mod adapter;
@@ -311,6 +311,10 @@ impl<M: Service<Self>> Protocol for Raft<M> {
 
     fn doubts(config: &RaftConfig, hop: Span) -> Vec<ParamError> {
         config.doubts(hop)
+    }
+
+    fn timeouts(config: &RaftConfig) -> Vec<Timeout> {
+        config.timeout("election_timeout").into_iter().collect()
     }
 
     fn on_counting(config: &mut RaftConfig) {

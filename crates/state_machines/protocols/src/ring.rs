@@ -32,7 +32,7 @@ use seedstorm_base::ids::{NodeId, NodeSet, OpId};
 use seedstorm_base::time::Span;
 use seedstorm_model::process::{Io, Names, NodeStatus, Process, RandomSource, WriteId};
 use seedstorm_model::property::ClusterView;
-use seedstorm_model::protocol::{BugInfo, Bugs, GivenUp, HealedTiming, ParamError, Protocol, Setup};
+use seedstorm_model::protocol::{BugInfo, Bugs, GivenUp, HealedTiming, ParamError, Protocol, Setup, Timeout};
 
 use bugs::Bug;
 pub use config::{Counters, PlacementKind, RingConfig, RingParams, Tombstones, Versions};
@@ -170,6 +170,10 @@ impl Protocol for Ring {
 
     fn config(setup: &Setup<'_, RingParams>) -> Result<RingConfig, ParamError> {
         RingConfig::new(setup)
+    }
+
+    fn timeouts(config: &RingConfig) -> Vec<Timeout> {
+        config.monitor.timeouts("monitor.election_timeout", Some(config.params.timeout))
     }
 
     fn doubts(config: &RingConfig, hop: Span) -> Vec<ParamError> {

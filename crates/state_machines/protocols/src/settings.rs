@@ -2,7 +2,7 @@
 
 use seedstorm_base::time::Span;
 use seedstorm_model::process::Voters;
-use seedstorm_model::protocol::{ParamError, Setup};
+use seedstorm_model::protocol::{ParamError, Setup, Timeout};
 
 /// Checks that the first group has nodes, and no more than [`Voters`] can hold. `what` is collected from them, such as
 /// votes.
@@ -50,6 +50,11 @@ pub(crate) fn too_short(field: &str, time: Span, hop: Span) -> Option<ParamError
     let message =
         || format!("{time} expires before a reply can arrive, because a round trip takes {round_trip} in this network");
     (time < round_trip).then(|| ParamError::new(field, message()))
+}
+
+/// A leader stays in office if a heartbeat and its answer arrive within the shortest election timeout.
+pub(crate) fn election_timeout(field: &'static str, [shortest, _]: [Span; 2], heartbeat: Span) -> Timeout {
+    Timeout { idle: heartbeat, ..Timeout::round_trip(field, shortest) }
 }
 
 /// The facts whose condition holds, each with the reason for which it cannot occur then.

@@ -67,7 +67,9 @@ use seedstorm_base::time::Span;
 use seedstorm_model::explain::{Explanation, RunRecord};
 use seedstorm_model::process::{Io, NodeId, NodeStatus, Process, RandomSource, Voters};
 use seedstorm_model::property::ClusterView;
-use seedstorm_model::protocol::{BugInfo, Explorable, HealedTiming, InjectedBug, ParamError, Protocol, Setup};
+use seedstorm_model::protocol::{
+    BugInfo, Explorable, HealedTiming, InjectedBug, Needed, ParamError, Protocol, Setup, Timeout,
+};
 use termination::Termination;
 
 /// A coordinator or a participant, depending on the node's group.
@@ -212,6 +214,10 @@ impl Protocol for ThreePhase {
 
     fn config(setup: &Setup<'_, CommitParams>) -> Result<CommitConfig, ParamError> {
         CommitConfig::new(setup.params, true, setup.layout, InjectedBug::named(setup.bug))
+    }
+
+    fn timeouts(config: &CommitConfig) -> Vec<Timeout> {
+        vec![Timeout { needed: Needed::ForSafety, ..Timeout::round_trip("timeout", config.params.timeout) }]
     }
 
     fn doubts(config: &CommitConfig, hop: Span) -> Vec<ParamError> {

@@ -58,7 +58,7 @@ use seedstorm_base::time::Span;
 use seedstorm_model::explain::{Explanation, RunRecord};
 use seedstorm_model::process::{Io, NodeId, NodeStatus, Process, RandomSource};
 use seedstorm_model::property::ClusterView;
-use seedstorm_model::protocol::{BugInfo, Explorable, HealedTiming, InjectedBug, ParamError, Protocol, Setup};
+use seedstorm_model::protocol::{BugInfo, Explorable, HealedTiming, InjectedBug, ParamError, Protocol, Setup, Timeout};
 
 /// Settings, under `params` in a scenario.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -209,6 +209,10 @@ impl Protocol for TwoPhase {
         let TwoPhaseParams { timeout, retry, cooperative, opening } = *setup.params;
         let params = CommitParams { timeout, retry, opening };
         CommitConfig::new(&params, cooperative, setup.layout, InjectedBug::named(setup.bug))
+    }
+
+    fn timeouts(config: &CommitConfig) -> Vec<Timeout> {
+        vec![Timeout::round_trip("timeout", config.params.timeout)]
     }
 
     fn doubts(config: &CommitConfig, hop: Span) -> Vec<ParamError> {

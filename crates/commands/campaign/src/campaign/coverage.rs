@@ -123,6 +123,18 @@ pub enum CoverageGap {
         /// The number of points with an attempt that was not made.
         points: u64,
     },
+    /// The gate was asked to find an injected bug, and no run has failed.
+    Bug {
+        /// The name of the bug.
+        name: String,
+        /// The settings and faults that are needed to reach it, if any are.
+        #[serde(default, skip_serializing_if = "String::is_empty")]
+        needs: String,
+        /// The scenario that was run.
+        scenario: String,
+        /// The number of seeds to try next.
+        seeds: u64,
+    },
 }
 
 /// Something that usually happens and did not, in too few runs to tell whether that means anything.
@@ -187,6 +199,20 @@ fn why_missing(kind: AssertionKind, reached: u64) -> &'static str {
     }
 }
 
+fn why_empty(runs: u64, empty: u64, excused: u64) -> String {
+    let advice = if empty == runs {
+        "make clients send requests (\"workload\": {\"clients\": 3, \"ops\": 100}), or if they do, \
+         configure fewer faults"
+    } else {
+        "configure fewer faults"
+    };
+    let which = if runs == 1 { "the only run".to_owned() } else { format!("more than half of the {runs} runs") };
+    format!(
+        "{which} tested nothing: {empty} without progress before the faults stopped, {excused} with too few healthy \
+         nodes left for a quorum; {advice}"
+    )
+}
+
 impl fmt::Display for CoverageGap {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -212,21 +238,7 @@ impl fmt::Display for CoverageGap {
             Self::Violation { property } => write!(f, "{property} should be violated in some run, but never was"),
             Self::Seeds { from, to } => write!(f, "seeds {from} to {} were requested but not run: {NO_SHARD}", to - 1),
             Self::Runs { runs: 0, .. } => write!(f, "no seed was run"),
-            Self::Runs { runs, empty, excused } => {
-                let advice = if empty == runs {
-                    "make clients send requests (\"workload\": {\"clients\": 3, \"ops\": 100}), or if they do, \
-                     configure fewer faults"
-                } else {
-                    "configure fewer faults"
-                };
-                let which =
-                    if *runs == 1 { "the only run".to_owned() } else { format!("more than half of the {runs} runs") };
-                write!(
-                    f,
-                    "{which} tested nothing: {empty} without progress before the faults stopped, {excused} with too \
-                     few healthy nodes left for a quorum; {advice}"
-                )
-            }
+            Self::Runs { runs, empty, excused } => f.write_str(&why_empty(*runs, *empty, *excused)),
             Self::Unusual { what, now, usual } => write!(
                 f,
                 "{}: {now}, usually {usual}; if that is intended, measure again: gate … --save-frequencies",
@@ -244,6 +256,10 @@ impl fmt::Display for CoverageGap {
             Self::AnyCheck => f.write_str(NO_CHECK),
             Self::AnyCall => f.write_str("there is no call to break; --faults timing needs none"),
             Self::Calls { points } => write!(f, "injection points that were not tried: {points}; {NO_SHARD}"),
+            Self::Bug { name, needs, scenario, seeds } => {
+                write!(f, "the injected bug {name} was not found; try {scenario} with --seeds {seeds}")?;
+                if needs.is_empty() { Ok(()) } else { write!(f, "; the bug needs {needs}") }
+            }
         }
     }
 }
@@ -315,7 +331,7 @@ impl CoverageGap {
                 None
             }
             Self::Operation { .. } | Self::Verdict { .. } | Self::AnyCheck | Self::Assertion { .. } => None,
-            Self::AnyCall | Self::Calls { .. } => None,
+            Self::AnyCall | Self::Calls { .. } | Self::Bug { .. } => None,
         }
     }
 

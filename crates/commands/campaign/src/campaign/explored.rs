@@ -123,6 +123,8 @@ impl ScenarioResults {
             file: job.document.file().unwrap_or_default().to_owned(),
             protocol: job.runner.name().to_owned(),
             bug: bug.map(str::to_owned),
+            must_find_bug: false,
+            set: Vec::new(),
             only: Vec::new(),
             seeds: Vec::new(),
             asked: None,

@@ -11,6 +11,7 @@ use super::suite::Disturbance;
 use seedstorm_base::digits::one_or_many;
 use seedstorm_base::rng::{Digest, Seed};
 use seedstorm_base::time::{Span, Time};
+use seedstorm_kernel::runner::TightTimeout;
 use seedstorm_kernel::sim::{Failure, FailureIdentity, FailureKind};
 use seedstorm_model::explain::Explanation;
 use seedstorm_model::failure::{FailureCause, REASON};
@@ -101,6 +102,9 @@ pub struct Artifacts {
     /// The protocol's explanation of the violation in the cheapest run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub explanation: Option<Explanation>,
+    /// A timeout that is too short for the network, and that can explain the failure.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tight_timeout: Option<TightTimeout>,
     /// The short story of the shrunk scenario's run, or else of the cheapest one, as lines of text.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub story: Vec<String>,

@@ -75,6 +75,12 @@ pub struct ScenarioResults {
     /// The bug that was injected in addition to what the file says.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bug: Option<String>,
+    /// Whether the results are vacuous unless some run fails because of that bug.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub must_find_bug: bool,
+    /// The settings that `--set` has changed, each as `NAME=VALUE`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub set: Vec<String>,
     /// The services that `--only` has named.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub only: Vec<String>,
@@ -147,6 +153,12 @@ impl ScenarioResults {
     /// Fills [`missing`](Self::missing) and [`too_few`](Self::too_few), given what is usual for the scenario.
     pub fn find_coverage_gaps(&mut self, job: &Job<'_>, usual: Option<&Frequencies>) {
         Coverage { missing: self.missing, too_few: self.too_few } = Coverage::of(job, &self.tally, usual);
+        let bug = job.bugs().into_iter().find(|bug| Some(bug.name) == self.bug.as_deref());
+        if let Some(bug) = bug.filter(|_| self.must_find_bug && self.tally.findings.is_empty()) {
+            let (name, needs, scenario) = (bug.name.to_owned(), bug.reached.to_owned(), self.file.clone());
+            let seeds = self.tally.runs.saturating_mul(10).max(1_000);
+            self.missing.insert(0, CoverageGap::Bug { name, needs, scenario, seeds });
+        }
     }
 
     /// Adds the requested seeds that no shard has run to [`missing`](Self::missing).
@@ -172,7 +184,8 @@ impl ScenarioResults {
 
     fn is_same_campaign(&self, other: &Self) -> bool {
         let has_same_tests = self.tally.suite.is_none() || self.tally.commands().eq(other.tally.commands());
-        (&self.file, &self.bug, &self.only) == (&other.file, &other.bug, &other.only) && has_same_tests
+        (&self.file, &self.bug, &self.set, &self.only) == (&other.file, &other.bug, &other.set, &other.only)
+            && has_same_tests
     }
 
     /// Returns whether the number of seeds equals the number of runs.
@@ -184,6 +197,7 @@ impl ScenarioResults {
     /// Adds the results of another part of the same campaign.
     fn merge(&mut self, other: Self) {
         self.tally.merge(other.tally);
+        self.must_find_bug |= other.must_find_bug;
         self.add_accepted(other.accept);
         self.call_reports.extend(other.call_reports);
         self.call_shards = self.call_shards.max(other.call_shards);

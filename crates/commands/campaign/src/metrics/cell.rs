@@ -243,7 +243,15 @@ impl Cell {
         let runs: Vec<RunValues<'_>> = seen.iter().filter_map(|seen| seen.values()).collect();
         let with_data = runs.iter().filter(|(ended, open)| !ended.is_empty() || !open.is_empty()).count() as u64;
         let pool = Samples::new(runs);
-        let quantiles = QUANTILES.iter().filter_map(|(part, q)| Some((*part, pool.quantile(*q)?)));
+        let mut least: Option<f64> = None;
+        let quantiles = QUANTILES.iter().filter_map(|(part, q)| {
+            // Few values may say little about a high quantile, but it is never below a lower one.
+            let raise = |own: Estimate| {
+                least = own.low.into_iter().chain(least).reduce(f64::max);
+                Estimate { low: least, ..own }
+            };
+            Some((*part, pool.quantile(*q)?.map(raise)))
+        });
         let mean = pool.mean().map(|mean| ("mean", Quantile::Is(mean)));
         for (part, quantile) in quantiles.chain(mean) {
             let above = matches!(quantile, Quantile::Above(_));

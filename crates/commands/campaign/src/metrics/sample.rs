@@ -174,6 +174,9 @@ impl From<Reading> for Observation {
 /// The metric for the probability of any violation. For a single property, a dot and its name are appended.
 pub const VIOLATIONS: &str = "violations";
 
+/// The metric for the synchronous disk writes of state machines.
+pub const FORCED_WRITES: &str = "forced_writes_per_operation";
+
 /// Returns the name of the metric of a figure: `latency` for `latency.p99`.
 #[doc(hidden)]
 pub fn metric_of(figure: &str) -> &str {
@@ -198,7 +201,7 @@ pub fn measures(outcome: &Outcome) -> Vec<Measure> {
             each(outcome.counters.sent),
         ),
         Measure::new(
-            "forced_writes_per_operation",
+            FORCED_WRITES,
             "synchronous disk writes per client operation: records for which a node waited until they were synced",
             each(outcome.counters.forced),
         ),

@@ -321,6 +321,19 @@ fn describe_target(entry: &FaultEntry) -> String {
     }
 }
 
+impl Element {
+    /// Describes it without the names of nodes.
+    pub(super) fn without_nodes(&self) -> String {
+        match self {
+            Self::Fault(entry) => entry.kind.kind().to_string(),
+            Self::Message(MessageOverride { kind, fate: FixedFate::Drop, .. }) => format!("a lost {kind}"),
+            Self::Message(MessageOverride { kind, fate: FixedFate::Deliver(_), .. }) => format!("a delayed {kind}"),
+            Self::Message(MessageOverride { kind, fate: FixedFate::Twice(..), .. }) => format!("a duplicated {kind}"),
+            other => other.to_string(),
+        }
+    }
+}
+
 impl fmt::Display for Element {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

@@ -93,6 +93,8 @@ fn run(job: &Job<'_>, seeds: Range<u64>, failures: &FailureArgs) -> Ended {
         },
         asked: Some(seeds),
         bug: None,
+        must_find_bug: false,
+        set: &[],
         only: &[],
         is_shard: false,
         is_guided: false,

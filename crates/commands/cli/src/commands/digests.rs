@@ -13,6 +13,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use crate::pipeline::fault_level::FaultLevelArgs;
 use crate::pipeline::only::OnlyArgs;
+use crate::pipeline::set_args::SetArgs;
 use crate::terminal::console::Console;
 use crate::terminal::error::CliError;
 use crate::terminal::exit::Exit;
@@ -42,6 +43,8 @@ pub(crate) struct Args {
     #[arg(long, value_name = "NAME")]
     bug: Option<String>,
     #[command(flatten)]
+    settings: SetArgs,
+    #[command(flatten)]
     only: OnlyArgs,
     #[command(flatten)]
     faults: FaultLevelArgs,
@@ -59,6 +62,7 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     let mut document = shipped::load_only(&args.scenario, &args.only.services)?;
     args.bug.iter().for_each(|bug| document.inject_bug(bug));
     args.faults.apply(&mut document)?;
+    args.settings.apply(&mut document, runners)?;
     let job = Job::new(runners, document)?;
     for &seed in &args.seeds {
         let run = if job.is_expensive() { Job::run_plain } else { Job::run };
@@ -107,11 +111,11 @@ fn compare_with_test(job: &Job<'_>, recheck: &mut DeterminismCheck) {
     let _ = recheck.compare_with_subprocess(digests_of, interrupt::stop_flag());
 }
 
-/// Runs the seeds that `recheck` has sampled once more, in up to `jobs` other processes.
+/// Runs the seeds that `recheck` has sampled once more, in up to `jobs` other processes. `options` are those that
+/// have changed the scenario.
 pub(crate) fn compare_with_subprocess(
     job: &Job<'_>,
-    bug: Option<&str>,
-    only: &[String],
+    options: &[String],
     jobs: NonZeroUsize,
     recheck: &mut DeterminismCheck,
     stop: &AtomicBool,
@@ -139,8 +143,7 @@ pub(crate) fn compare_with_subprocess(
         if is_piped {
             command.arg("-").stdin(pipe_with(seeds.iter().map(|seed| runs[seed].as_str()).collect())?);
         } else {
-            command.args(bug.iter().flat_map(|bug| ["--bug", bug]));
-            command.args(only.iter().map(|service| format!("--only={service}")));
+            command.args(options);
             command.args(["--", job.document.file().unwrap_or_default()]).stdin(Stdio::null());
         }
         #[cfg(all(feature = "images", target_os = "linux", target_arch = "x86_64"))]

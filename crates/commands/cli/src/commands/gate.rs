@@ -8,6 +8,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use super::explore::ModelRun;
+use crate::pipeline::bug_hunts;
 use crate::pipeline::ci_output::CiOutput;
 use crate::pipeline::corpus;
 use crate::pipeline::failure_files::FailureArgs;
@@ -15,6 +16,7 @@ use crate::pipeline::fault_level::FaultLevelArgs;
 use crate::pipeline::only::OnlyArgs;
 use crate::pipeline::scenario_campaign::{Ended, ScenarioCampaign, all_cores, scenario_path};
 use crate::pipeline::scenario_files::{check_is_scenario, files, note_built_in, note_origin, note_roles};
+use crate::pipeline::set_args::SetArgs;
 use crate::pipeline::shard;
 use crate::report::campaign::{explored, text};
 use crate::report::terminal::{count, plural};
@@ -89,11 +91,16 @@ pub(crate) struct Args {
     ///
     /// The frequencies are written to frequencies.jsonl in the directory of the scenarios. This needs at least 1,000
     /// seeds, or the "max_seeds" of a scenario. Only scenarios that hold are recorded.
-    #[arg(long, conflicts_with_all = ["shard", "bug", "fail_fast", "max_failures", "time"])]
+    #[arg(long, conflicts_with_all = ["shard", "bug", "set", "fail_fast", "max_failures", "time"])]
     save_frequencies: bool,
     /// Inject this bug, and run only scenarios whose protocol has it
+    ///
+    /// The name of a built-in protocol then stands for a scenario that can reach the bug, and the gate is vacuous if it
+    /// does not find the bug.
     #[arg(long, value_name = "NAME")]
     bug: Option<String>,
+    #[command(flatten)]
+    settings: SetArgs,
     #[command(flatten)]
     only: OnlyArgs,
     #[command(flatten)]
@@ -174,6 +181,9 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     let mut campaign = Campaign { args, started, scenarios: Vec::new(), unusable, interrupted };
     campaign.run_all(&jobs, console);
     let Campaign { scenarios, unusable, interrupted, .. } = campaign;
+    if args.shard.is_none() && !interrupted {
+        bug_hunts::notes(&scenarios, runners).iter().for_each(|note| console.print_note(note));
+    }
     let mut results = Results::new(scenarios, unusable, interrupted);
     (results.corpus, results.skipped) = (corpus.unwrap_or_default(), skipped);
     results.all_skipped =
@@ -307,11 +317,27 @@ impl Args {
         all
     }
 
+    /// The scenario that a path stands for, given the injected bug.
+    fn hunt<'a>(&self, path: &'a Path, console: &Console) -> &'a Path {
+        let Some((protocol, bug)) = shipped::protocol(path).zip(self.bug.as_ref()) else { return path };
+        let Some(scenario) = bug_hunts::scenario_for(protocol, bug) else { return path };
+        console.print_note(&format!("{protocol}/default does not reach the bug {bug}, so {scenario} is used"));
+        Path::new(scenario)
+    }
+
+    /// Whether this scenario was chosen to find the injected bug.
+    fn is_hunt(&self, job: &Job<'_>) -> bool {
+        let (Some(bug), protocol) = (&self.bug, job.runner.name()) else { return false };
+        let chosen =
+            bug_hunts::scenario_for(protocol, bug).map_or_else(|| format!("{protocol}/default"), str::to_owned);
+        scenario_path(job) == chosen && self.paths.iter().any(|path| shipped::protocol(path) == Some(protocol))
+    }
+
     /// Loads a scenario.
     fn job<'e>(&self, file: &Path, runners: &[&'e dyn Runner], console: &Console) -> Result<Loaded<'e>, CliError> {
         let is_named =
             self.paths.iter().any(|path| path == file || compose::file_in(path).is_some_and(|it| it == file));
-        let mut document = shipped::load_only(file, &self.only.services)?;
+        let mut document = shipped::load_only(self.hunt(file, console), &self.only.services)?;
         if is_sweep(&document) && !is_named && document.value().get("cells").is_none() {
             return Ok(Loaded::Sweep);
         }
@@ -334,6 +360,7 @@ impl Args {
         }
         note_origin(&document, console);
         self.faults.apply(&mut document)?;
+        self.settings.apply(&mut document, runners)?.iter().for_each(|note| console.print_note(note));
         let job = Job::new(runners, document)?;
         if job.is_model() {
             job.model()?;
@@ -408,8 +435,8 @@ impl Campaign<'_> {
             let Some(results) = self.run_scenario(job, jobs.len() - n, &progress, console) else { continue };
             let seeds = self.args.seeds_of(job);
             progress.with_bar_hidden(|| {
-                self.print_progress(&results, &seeds, jobs.len() == 1, console);
                 self.print_baseline(job, &results, console);
+                self.print_progress(&results, &seeds, jobs.len() == 1, console);
             });
             self.scenarios.push(results);
         }
@@ -440,6 +467,8 @@ impl Campaign<'_> {
             },
             asked: args.requested_seeds(job),
             bug: args.bug.as_deref(),
+            must_find_bug: args.is_hunt(job),
+            set: &args.settings.texts(),
             only: &args.only.services,
             is_shard: args.shard.is_some(),
             is_guided: time.is_some() && args.seeds.is_none() && !args.no_guided_search,
@@ -466,7 +495,7 @@ impl Campaign<'_> {
 
     /// Says what became of the frequencies that are usual for a scenario.
     fn print_baseline(&self, job: &Job<'_>, results: &ScenarioResults, console: &Console) {
-        if results.explored.is_some() {
+        if results.explored.is_some() || !results.set.is_empty() || results.bug.is_some() {
             return;
         }
         if self.args.save_frequencies {

@@ -8,6 +8,7 @@ use std::io::Write;
 use clap::{Args as _, FromArgMatches};
 
 use super::{gate, run};
+use crate::pipeline::state_args::StateArgs;
 use crate::report::terminal::visible;
 use crate::terminal::console::Console;
 use crate::terminal::error::CliError;
@@ -58,7 +59,13 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     }
     match args.seeds {
         Some(seeds) => run_seeds(args, seeds, &text, runners, console),
-        None => run::run((runner, &document), "run SCENARIO".to_owned(), &args.options, args.log(), console),
+        None => run::run(
+            (runner, &document),
+            "run SCENARIO".to_owned(),
+            (&args.options, &StateArgs::default()),
+            args.log(),
+            console,
+        ),
     }
 }
 

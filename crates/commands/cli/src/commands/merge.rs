@@ -5,7 +5,9 @@ use std::path::{Path, PathBuf};
 
 use super::gate::report;
 use crate::pipeline::accept_args::AcceptArgs;
+use crate::pipeline::bug_hunts;
 use crate::pipeline::ci_output::CiOutput;
+use crate::pipeline::set_args::SetArgs;
 use crate::pipeline::sweep_files::{SweepFiles, journal_error};
 use crate::report;
 use crate::report::campaign::text;
@@ -75,10 +77,12 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         }
         let mut document = seedstorm_campaign::shipped::load_only(Path::new(&scenario.file), &scenario.only)?;
         scenario.bug.iter().for_each(|bug| document.inject_bug(bug));
-        let usual = Frequencies::load(&document).map_err(CliError::input)?;
+        SetArgs::stored(&scenario.set)?.apply(&mut document, runners)?;
+        let usual = Frequencies::load(&document).map_err(CliError::input)?.filter(|_| scenario.set.is_empty());
         scenario.find_coverage_gaps(&Job::new(runners, document)?, usual.as_ref());
         scenario.find_missing_seeds();
     }
+    bug_hunts::notes(&results.scenarios, runners).iter().for_each(|note| console.print_note(note));
     let is_single = results.scenarios.len() == 1;
     if !results.corpus.is_empty() {
         console.print(&text::corpus_table(&results.corpus, console.format()));

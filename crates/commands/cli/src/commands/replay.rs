@@ -10,8 +10,8 @@ use crate::pipeline::nearby::NearbyArgs;
 use crate::pipeline::recording::Recording;
 use crate::pipeline::reproducer_file::{INSTALLED, create_reproducer};
 use crate::pipeline::run_output::RunOutput;
-use crate::pipeline::run_page::ReplayCommands;
 use crate::pipeline::run_request::RunRequest;
+use crate::pipeline::state_args::StateArgs;
 use crate::pipeline::visit::VisitArgs;
 use crate::report::TextFormat;
 use crate::report::files::save_without_overwriting;
@@ -33,11 +33,10 @@ use seedstorm_campaign::runner::{RunOptions, RunResult, Runner, runner_for};
 
 use seedstorm_base::json;
 use seedstorm_base::rng::Seed;
-use seedstorm_base::time::Time;
 use seedstorm_kernel::scenario::{
     Document, Expect, FORMAT, LoadedReproducer, Reproducer, Scenario, ScenarioError, open_settings,
 };
-use seedstorm_kernel::sim::{Ending, Outcome};
+use seedstorm_kernel::sim::Outcome;
 use seedstorm_model::explain::Explanation;
 use seedstorm_model::fault::FaultEntry;
 use seedstorm_model::fault::draw;
@@ -54,12 +53,8 @@ pub(crate) struct Args {
     /// Reproducer file written by a failing run
     #[arg(value_name = "REPRODUCER")]
     file: PathBuf,
-    /// Stop at this virtual time, such as 4.31s
-    #[arg(long, value_name = "TIME", conflicts_with_all = ["at", "action"])]
-    until: Option<Time>,
-    /// Print the state of this node, such as n3 or db, at the time of --until or at the end of the run; can be repeated
-    #[arg(long = "node", value_name = "NODE", conflicts_with = "action")]
-    nodes: Vec<String>,
+    #[command(flatten)]
+    state: StateArgs,
     /// Ignore fields and settings that this build does not know. This is the default for files from other versions, and
     /// with --bisect
     #[arg(long)]
@@ -97,11 +92,11 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         let violation = || Ok(reproducer.verdict.as_ref().map(|failure| failure.at));
         return args.visit.execute(request, (&violation, reproducer.digest), &args.output, console);
     }
-    let nodes = args.nodes.iter().map(|word| request.find_node("--node", word)).collect::<Result<_, _>>()?;
+    let nodes = args.state.nodes(&request)?;
     let _pending = pending_files::hold(runner);
     let (traces, captures) = (args.output.open(None)?, args.output.captures(runner)?);
     let options = RunOptions {
-        until: args.until,
+        until: args.state.until,
         nodes,
         tracer: traces.tracer(),
         traffic: true,
@@ -117,9 +112,7 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
             error
         })?;
     captures.finish(console)?;
-    if let Some(until) = args.until.filter(|&until| run_result.outcome.ended_at < until) {
-        console.print_note(&format!("the run ends at {}, before {until}", run_result.outcome.ended_at));
-    }
+    args.state.note_early_end(&run_result.outcome, console);
     compare(args, request, (&reproducer, &changes), (&run_result, notes), console)
 }
 
@@ -133,7 +126,7 @@ fn compare(
 ) -> Result<Exit, CliError> {
     let mut comparison = ReplayDiff::after(changes, reproducer, &run_result.outcome);
     let is_lost = reproducer.verdict.is_some() && !has_same_verdict(reproducer, &run_result.outcome);
-    if is_lost && !comparison.changes.is_empty() && args.until.is_none() && !args.output.bisect {
+    if is_lost && !comparison.changes.is_empty() && args.state.until.is_none() && !args.output.bisect {
         console.print_note(&format!(
             "the violation is gone, and {}; trying nearby runs: the same faults, other timing",
             comparison.changes[0]
@@ -350,10 +343,9 @@ fn report(
     let source = args.file.display().to_string();
     let run = run_setup(request, reproducer, &source);
     let replay = command(&format!("replay {}", quote(&source)));
-    let commands = ReplayCommands { replay: &replay, before: None };
-
     let (recording, explanation) = (found.recording.as_ref(), found.explanation.as_ref());
-    let page = || args.output.page((&run, outcome, &found.verdict), (&commands, recording), explanation, args.until);
+    let page =
+        || args.output.page((&run, outcome, &found.verdict), (&replay, recording), explanation, args.state.until);
     args.output.save_page(&run, page, console)?;
     if console.is_json() {
         print_json(args, request, &found, console);
@@ -378,7 +370,7 @@ fn evaluate<'a>(
     mut notes: Vec<String>,
 ) -> ReplayResult<'a> {
     let outcome = &run_result.outcome;
-    let cut_short = outcome.ending == Ending::Completed && args.until.is_some_and(|until| outcome.ended_at >= until);
+    let cut_short = args.state.has_cut_short(outcome);
     // A replay reports a violation even if the scenario expects it.
     let verdict = if cut_short { RunVerdict::CutShort } else { run_verdict(&Expect::Holds, outcome) };
     let comparison = (!cut_short).then_some(comparison);
@@ -413,7 +405,9 @@ fn print_verdict(args: &Args, request: &RunRequest<'_>, found: &ReplayResult<'_>
     let outcome = &run_result.outcome;
     let format = console.format();
     console.print(&replay_diff::heading(&args.file.display().to_string(), reproducer, format));
-    // A violation and its story come first.
+    if args.output.final_story(outcome, explanation.as_ref()).is_some() {
+        return;
+    }
     if outcome.violation.is_none() {
         console.print(&summary_text(args, request, found, format));
     }
@@ -428,9 +422,16 @@ fn print_verdict(args: &Args, request: &RunRequest<'_>, found: &ReplayResult<'_>
 
 fn summary_text(args: &Args, request: &RunRequest<'_>, found: &ReplayResult<'_>, format: TextFormat) -> String {
     let RunResult { outcome, nodes, .. } = found.run_result;
+    let (runner, scenario) = (request.runner, request.scenario);
     let summary = match args.output.is_brief() {
         true => brief::text(&run_setup(request, found.reproducer, ""), outcome, format),
-        false => summary::text(request.runner, request.scenario, outcome, format),
+        false => summary::text(runner, scenario, outcome, format),
+    };
+    let summary = match args.output.final_story(outcome, found.explanation.as_ref()) {
+        Some(story) => {
+            verdict::ending_with_story((runner, scenario), (&found.verdict, outcome), (&summary, story), format)
+        }
+        None => summary,
     };
     summary + &nodes::named_text(nodes, outcome.ended_at, &request.names(), format)
 }

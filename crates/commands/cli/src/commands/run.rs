@@ -9,16 +9,16 @@ use crate::pipeline::only::OnlyArgs;
 use crate::pipeline::recording::Recording;
 use crate::pipeline::reproducer_file::{ReproducerArgs, SavedReproducer, create_reproducer};
 use crate::pipeline::run_output::RunOutput;
-use crate::pipeline::run_page::ReplayCommands;
 use crate::pipeline::run_request::RunRequest;
-use crate::pipeline::scenario_files::{check_is_scenario, load_or_read, note_origin, note_roles};
+use crate::pipeline::scenario_files::{check_is_scenario, load_or_read, note_built_in_file, note_origin, note_roles};
+use crate::pipeline::set_args::SetArgs;
+use crate::pipeline::state_args::StateArgs;
 use crate::pipeline::visit::VisitArgs;
 use crate::report::TextFormat;
-use crate::report::files::REPRODUCER_SUFFIX;
 use crate::report::run::json::RunDocument;
 use crate::report::run::setup::{self, RunSetup, drawn_settings};
 use crate::report::run::verdict::{self, RunVerdict, run_verdict};
-use crate::report::run::{brief, summary};
+use crate::report::run::{brief, nodes, summary};
 use crate::terminal::console::Console;
 use crate::terminal::error::CliError;
 use crate::terminal::exit::Exit;
@@ -47,11 +47,15 @@ pub(crate) struct Args {
     #[arg(long, value_name = "NAME")]
     bug: Option<String>,
     #[command(flatten)]
+    settings: SetArgs,
+    #[command(flatten)]
     only: OnlyArgs,
     #[command(flatten)]
     faults: FaultLevelArgs,
     #[command(flatten)]
     pub(crate) options: Options,
+    #[command(flatten)]
+    state: StateArgs,
     #[command(flatten)]
     visit: VisitArgs,
 }
@@ -93,7 +97,9 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     let mut document = load_or_read(&args.scenario, &args.only.services)?;
     check_is_scenario(&document)?;
     note_origin(&document, console);
+    note_built_in_file(&args.scenario, console);
     args.faults.apply(&mut document)?;
+    args.settings.apply(&mut document, runners)?.iter().for_each(|note| console.print_note(note));
     let runner = runner_for(runners, &document)?;
     let source = quote(&args.scenario.display().to_string());
     let mut words = format!("run {}", if source == "-" { "SCENARIO" } else { &source });
@@ -102,7 +108,7 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         document.inject_bug(bug);
         words += &format!(" --bug {}", quote(bug));
     }
-    words += &args.only.suffix();
+    words += &(args.settings.suffix() + &args.only.suffix());
     words.extend(args.faults.level.iter().map(|level| format!(" --faults {level}")));
     if args.visit.is_requested() {
         let prepared = prepare(runner, &document, &args.options, words)?;
@@ -110,14 +116,14 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
             || Ok(prepared.request().run(RunOptions::default())?.outcome.violation.map(|violation| violation.at));
         return args.visit.execute(prepared.request(), (&first, None), &args.options.output, console);
     }
-    run((runner, &document), words, &args.options, None, console)
+    run((runner, &document), words, (&args.options, &args.state), None, console)
 }
 
 /// Runs a scenario, which the command with these words does as well. `log` sees the trace.
 pub(crate) fn run(
     (runner, document): (&dyn Runner, &Document),
     words: String,
-    args: &Options,
+    (args, state): (&Options, &StateArgs),
     log: Option<Tracer>,
     console: &mut Console,
 ) -> Result<Exit, CliError> {
@@ -136,12 +142,13 @@ pub(crate) fn run(
     }
     let (tracer, history) = (traces.tracer_beside(log), args.output.wants_history());
     let captures = args.output.captures(runner)?;
-    let options =
-        RunOptions { tracer, traffic: true, history, inspection: captures.inspection(), ..RunOptions::default() };
+    let (until, nodes, inspection) = (state.until, state.nodes(&prepared.request())?, captures.inspection());
+    let options = RunOptions { until, nodes, tracer, traffic: true, history, inspection, ..RunOptions::default() };
     let result =
         args.output.record(traces, prepared.request().names(), || prepared.request().run_timed(options, console))?;
     captures.finish(console)?;
-    report(args, &prepared, &result, console)
+    state.note_early_end(&result.outcome, console);
+    report((args, state), &prepared, &result, console)
 }
 
 fn prepare<'e>(
@@ -227,6 +234,10 @@ impl Prepared<'_> {
             true => brief::text(&run, outcome, format),
             false => setup::configuration(&run, format) + &summary::text(*runner, scenario, outcome, format),
         };
+        if let Some(story) = output.final_story(outcome, explanation) {
+            let ending = verdict::ending_with_story((*runner, scenario), (verdict, outcome), (&details, story), format);
+            return [heading, ending];
+        }
         let verdict = verdict::text_in((*runner, scenario), verdict, outcome, explanation, format);
         if outcome.violation.is_some() {
             [heading + &verdict, details]
@@ -237,17 +248,18 @@ impl Prepared<'_> {
 
     fn page(
         &self,
-        output: &RunOutput,
+        (output, state): (&RunOutput, &StateArgs),
         (outcome, verdict): (&Outcome, &RunVerdict),
         (recording, saved): (Option<&Recording>, Option<&SavedReproducer>),
         explanation: Option<&Explanation>,
     ) -> Result<String, CliError> {
-        let file = format!("{}-{}{REPRODUCER_SUFFIX}", self.scenario.protocol, self.seed);
-        let before = command(&format!("{} --seed {} --keep --out {file}", self.command, self.seed));
-        let replay = saved.map_or_else(|| command(&format!("replay {file}")), |saved| saved.replay.clone());
-        let commands = ReplayCommands { replay: &replay, before: saved.is_none().then_some(before.as_str()) };
+        let replay = self.replay_command(saved);
+        output.page((&self.run_setup(), outcome, verdict), (&replay, recording), explanation, state.until)
+    }
 
-        output.page((&self.run_setup(), outcome, verdict), (&commands, recording), explanation, None)
+    /// The command that makes this run again.
+    fn replay_command(&self, saved: Option<&SavedReproducer>) -> String {
+        saved.map_or_else(|| command(&format!("{} --seed {}", self.command, self.seed)), |saved| saved.replay.clone())
     }
 }
 
@@ -275,14 +287,15 @@ fn save_and_verify(
 }
 
 fn report(
-    args: &Options,
+    (args, state): (&Options, &StateArgs),
     prepared: &Prepared<'_>,
     result: &RunResult,
     console: &mut Console,
 ) -> Result<Exit, CliError> {
     let Prepared { runner, scenario, .. } = prepared;
     let outcome = &result.outcome;
-    let verdict = run_verdict(&scenario.expect, outcome);
+    let is_cut_short = state.has_cut_short(outcome);
+    let verdict = if is_cut_short { RunVerdict::CutShort } else { run_verdict(&scenario.expect, outcome) };
     let exit = Exit::from(&verdict);
     let format = console.format();
     let explanation = prepared.request().explain(outcome, interrupt::stop_flag());
@@ -294,15 +307,14 @@ fn report(
     console.print(now);
     let mut notes = summary::notes(outcome);
     notes.extend(runner.doubts(scenario).into_iter().chain(scenario.warning().map(str::to_owned)));
-    let (recording, saved) = if args.reproducer_args.should_write(outcome) {
+    let (recording, saved) = if !is_cut_short && args.reproducer_args.should_write(outcome) {
         save_and_verify(args, prepared, outcome, &mut notes, console).inspect_err(|_| console.print(on_error))?
     } else {
         (None, None)
     };
     let answer = recording.as_ref().and_then(|recording| recording.answer.as_ref());
     if let Some(answer) = answer.filter(|_| has_answer) {
-        let again = command(&format!("{} --seed {}", prepared.command, prepared.seed));
-        let replay = saved.as_ref().map_or(&again, |saved| &saved.replay);
+        let replay = &prepared.replay_command(saved.as_ref());
         let mut out = args.output.answer((&prepared.run_setup(), outcome, &verdict), (answer, replay), format);
         saved.iter().for_each(|saved| out.row_to_copy("reproducer", &saved.path));
         console.print(&out.into_text());
@@ -312,7 +324,9 @@ fn report(
         }
         console.print(&after);
     }
-    let page = || prepared.page(&args.output, (outcome, &verdict), (recording.as_ref(), saved.as_ref()), explanation);
+    console.print(&nodes::named_text(&result.nodes, outcome.ended_at, &prepared.request().names(), format));
+    let kept = (recording.as_ref(), saved.as_ref());
+    let page = || prepared.page((&args.output, state), (outcome, &verdict), kept, explanation);
     args.output.save_page(&prepared.run_setup(), page, console)?;
     if let Some(saved) = saved.as_ref().filter(|_| !has_answer) {
         console.print(&saved.text(format));
@@ -323,7 +337,7 @@ fn report(
         let mut document = RunDocument::new(&prepared.run_setup(), &verdict, exit.code(), outcome);
         document.story = recording.as_ref().map_or(&[], |recording| &recording.excerpt.lines);
         (document.explanation, document.diagnosis) = (explanation, answer);
-        document.notes = &notes;
+        (document.nodes, document.notes) = (&result.nodes, &notes);
         (document.reproducer, document.replay) = saved.map(|saved| (saved.path, saved.replay)).unzip();
         console.print_json(&document);
     }

@@ -9,6 +9,7 @@ use std::sync::atomic::Ordering;
 use std::thread;
 use std::time::Instant;
 
+use crate::pipeline::set_args::SetArgs;
 use crate::pipeline::shard;
 use crate::pipeline::suite_args::SuiteArgs;
 use crate::pipeline::sweep_files::{self, SweepFiles};
@@ -26,13 +27,16 @@ use crate::terminal::console::Console;
 use crate::terminal::error::CliError;
 use crate::terminal::exit::Exit;
 use crate::terminal::interrupt;
-use crate::terminal::progress::Progress;
+use crate::terminal::sweep_progress::SweepProgress;
 use seedstorm_base::suggest::unknown_name;
 use seedstorm_base::time::Span;
 use seedstorm_campaign::campaign::{Job, Shard};
 use seedstorm_campaign::runner::Runner;
 
 /// Run a parameter sweep: measure a grid of settings with many seeds, and plot the results
+///
+/// The name of a protocol, such as raft, stands for a calm cluster under load. Without --vary, the sweep varies
+/// crashes, partitions, message loss and delays in turn.
 ///
 /// Each combination of settings is a cell of the grid. seedstorm writes cells.json, cells.csv, the charts as SVG and
 /// PNG, and an HTML report, index.html. To resume a sweep that was interrupted or killed, run the same command again.
@@ -41,15 +45,18 @@ use seedstorm_campaign::runner::Runner;
 /// Without --vary, the sweep varies the latency and the length of an outage of each dependency.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Scenario, Compose file or sweep file, or a built-in one such as sweeps/failover (see `list scenarios`) [default:
-    /// the application in the working directory, as for `test`]
+    /// Protocol such as raft, scenario, Compose file or sweep file, or a built-in one such as sweeps/protocols (see
+    /// `list scenarios`) [default: the application in the working directory, as for `test`]
     #[arg(value_name = "FILE")]
     file: Option<PathBuf>,
-    /// Setting to vary and its values, such as network.loss=0%..20%/2%, nodes=3,5,7 or run_for=1s..64s*2; can be
-    /// repeated. An application also has its variables, such as RETRIES=0..3, and conditions of a service or a link,
-    /// such as db.latency=0ms,50ms or api:db.loss=0%,5%: latency, loss, outage, kill_every and errors
-    #[arg(long, value_name = "PATH=VALUES", value_parser = Axis::parse)]
+    /// What to vary, and its values; can be repeated. The faults are crashes=0..30 and partitions=0..30 (per minute),
+    /// loss=0%..30% and delay=0ms,20ms,200ms. Settings are written as nodes=3,5,7, params.heartbeat=10ms..50ms/10ms or
+    /// run_for=1s..64s*2. An application also has its variables, such as RETRIES=0..3, and conditions of a service or a
+    /// link, such as db.latency=0ms,50ms or api:db.loss=0%,5%: latency, loss, outage, kill_every and errors
+    #[arg(long, value_name = "NAME=VALUES", value_parser = Axis::parse)]
     vary: Vec<Axis>,
+    #[command(flatten)]
+    settings: SetArgs,
     /// Number of seeds per cell [default: the number in the sweep file, or 200, or 10 for an application]
     #[arg(long, value_name = "N")]
     seeds: Option<u64>,
@@ -68,7 +75,8 @@ pub(crate) struct Args {
     bug: Option<String>,
     #[command(flatten)]
     suite: SuiteArgs,
-    /// Directory for the results [default: reports/NAME, where NAME is the name of the input file, or "sweep"]
+    /// Directory for the results [default: reports/NAME, where NAME is the name of the input file, or "sweep"; with
+    /// faults such as crashes, the varied names follow, as in reports/raft-crashes]
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
     /// Number of parallel runs [default: number of cores]
@@ -109,7 +117,7 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     let header = Header::new(args.command(&design), args.shard, design);
     let cells = args.check(&header, runners)?;
     let before = args.baseline.as_deref().map(|file| load_baseline(file, &header)).transpose()?;
-    let folder = args.folder();
+    let folder = args.folder(&header.design);
     let files = SweepFiles { folder: &folder, runners };
     args.check_conditions(&header, cells, runners)?;
     args.check_names(&header, runners, before.as_ref(), &tolerance)?;
@@ -167,7 +175,12 @@ const RUNS_PER_CHECK: u64 = 400;
 
 impl PreparedSweep<'_> {
     fn job(&self) -> SweepJob<'_> {
-        let cells = self.args.own_cells(self.cells);
+        let mut cells = self.args.own_cells(self.cells);
+        // Cells differ in cost. In this order, the first few are spread over the grid and show how long the rest takes.
+        // Neighbouring cells of an application share their boots instead.
+        if self.header.design.application.is_none() {
+            cells.sort_by_key(|&cell| (cell as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15));
+        }
         let jobs = self.args.jobs.unwrap_or_else(|| thread::available_parallelism().unwrap_or(NonZeroUsize::MIN));
         SweepJob { design: &self.header.design, runners: self.files.runners, cells, jobs }
     }
@@ -214,8 +227,7 @@ impl PreparedSweep<'_> {
         let stride = finished.len().div_ceil(usize::try_from(runs.div_ceil(RUNS_PER_CHECK)).unwrap_or(1).max(1)).max(1);
         self.verify_cells(&finished.iter().step_by(stride).map(|finished| &finished.cell).collect::<Vec<&Cell>>())?;
         let job = self.job();
-        let design = &self.header.design;
-        let progress = Progress::over(Some(job.cells.len() as u64 * (design.seeds[1] - design.seeds[0])));
+        let progress = SweepProgress::new(&job, (finished.len() as u64, runs));
         let start = Instant::now();
         let done = engine::run(&job, journal, finished, interrupt::stop_flag(), &progress);
         progress.finish();
@@ -362,13 +374,19 @@ impl Args {
     }
 
     fn is_finished(&self, header: &Header) -> bool {
-        let saved = Results::load(&self.folder().join(CELLS));
+        let saved = Results::load(&self.folder(&header.design).join(CELLS));
         !self.force && saved.is_ok_and(|saved| header.other_sweep(&saved.header).is_none())
     }
 
-    fn folder(&self) -> PathBuf {
+    /// Users try one fault after another, so each such sweep gets a directory of its own.
+    fn folder(&self, design: &Design) -> PathBuf {
         let stem = self.file.as_deref().and_then(Path::file_stem).map(|stem| stem.to_string_lossy().into_owned());
-        self.out.clone().unwrap_or_else(|| Path::new("reports").join(stem.unwrap_or_else(|| "sweep".to_owned())))
+        let mut words = vec![stem.unwrap_or_else(|| "sweep".to_owned())];
+        let names = self.vary.iter().map(|axis| &axis.name).chain(self.settings.set.iter().map(|it| &it.name));
+        if names.into_iter().any(|name| design.plain_fault(name).is_some()) {
+            words.extend(self.vary.iter().map(|it| it.name.replace(|c: char| !c.is_ascii_alphanumeric(), "_")));
+        }
+        self.out.clone().unwrap_or_else(|| Path::new("reports").join(words.join("-")))
     }
 }
 

@@ -213,6 +213,8 @@ impl Args {
             },
             asked: self.count().map(|_| all),
             bug: None,
+            must_find_bug: false,
+            set: &[],
             only: &[],
             is_shard: self.shard.is_some(),
             is_guided: false,

@@ -96,8 +96,8 @@ impl EarlyFindings<'_> {
         if !self.reported.lock().unwrap_or_else(PoisonError::into_inner).insert(finding.identity()) {
             return;
         }
-        // For programs and services, the answer that follows must still fit on the screen.
-        let most = if self.job.runner.capabilities().has_requests_and_logs { 120 } else { 300 };
+        // The report that follows has the details.
+        let most = 120;
         let whole = without_colours(&finding.first.evidence.to_string());
         // An output usually ends with its error, which must not be cut off.
         let evidence = match (finding.first.evidence.details().last(), whole.char_indices().nth_back(most * 2 / 3)) {
@@ -110,6 +110,7 @@ impl EarlyFindings<'_> {
         let mut line = format!("found: {}: {}: {name}{evidence}", scenario_path(self.job), finding.first.name());
         // An error comes again, and is reported, when the files of the finding are saved.
         if let Ok(saved) = self.failures.save_reproducer((self.job, self.guided), finding) {
+            line.extend(saved.tight_timeout(self.job.runner).map(|tight| format!("; {}", tight.summary())));
             line += &format!("; until a shorter run replaces it, the reproducer is {}", saved.path.display());
             self.written.lock().unwrap_or_else(PoisonError::into_inner).extend(saved.is_new.then_some(saved.path));
         }

@@ -25,7 +25,7 @@ use seedstorm_oracle::results::{CallFinding, CallResults, Gap, Rule};
 
 use super::failure_files::{FailureArgs, Saved};
 use super::reproducer_file::{INSTALLED, name_part};
-use super::run_page::{Extras, ReplayCommands};
+use super::run_page::Extras;
 use super::run_request::RunRequest;
 use super::saved_report::SavedReport;
 use crate::report::campaign::calls::why_no_point;
@@ -168,9 +168,8 @@ impl Enumeration<'_> {
         let outcome = RunRequest { runner, scenario, plan }.run_until(RunOptions::default(), stop)?.outcome;
         let (mut kept, source) = (saved.artifacts(), self.job.document.file().unwrap_or_default());
         let run = RunSetup { runner, scenario, plan, seed: None, source, open: &BTreeSet::new() };
-        let commands = ReplayCommands { replay: &kept.replay, before: None };
         let extras = Extras { shared: Some(shared), ..Extras::default() };
-        SavedReport::of((&run, &outcome), (&saved.path, &commands), extras, stop)?.add_to(&mut kept);
+        SavedReport::of((&run, &outcome), (&saved.path, &kept.replay), extras, stop)?.add_to(&mut kept);
         Ok(kept)
     }
 

@@ -16,7 +16,7 @@ use seedstorm_model::fault::FaultPlan;
 use super::failure_files::{FailureArgs, Saved};
 use super::missing_variables;
 use super::reproducer_file::reproducer_of;
-use super::run_page::{Extras, ReplayCommands};
+use super::run_page::Extras;
 use super::run_request::RunRequest;
 use super::saved_report::SavedReport;
 use crate::report::campaign::disturbance::{SEED_ONLY, sentence};
@@ -252,9 +252,9 @@ impl FailedTests<'_> {
         }
         let (source, open) = (self.job.document.file().unwrap_or_default(), BTreeSet::new());
         let setup = RunSetup { runner: self.job.runner, scenario, plan: &run.plan, seed: None, source, open: &open };
-        let commands = ReplayCommands { replay: &kept.replay, before: None };
         let extras = Extras { why: kept.why.as_deref().unwrap_or_default(), ..Extras::default() };
-        let report = SavedReport::of((&setup, &run.outcome), (kept.reproducer.as_ref(), &commands), extras, self.stop)?;
+        let report =
+            SavedReport::of((&setup, &run.outcome), (kept.reproducer.as_ref(), &kept.replay), extras, self.stop)?;
         report.add_to(kept);
         Ok(())
     }

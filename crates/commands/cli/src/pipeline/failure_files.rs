@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use super::file_systems;
 use super::reproducer_file::{FAILURES, default_output, file_name, reproducer_of};
-use super::run_page::{Extras, ReplayCommands};
+use super::run_page::Extras;
 use super::run_request::RunRequest;
 use super::saved_report::SavedReport;
 use crate::report::files::{save_if_new, unused_path};
@@ -28,7 +28,7 @@ use seedstorm_campaign::campaign::suite::select_test;
 use seedstorm_campaign::campaign::{
     Artifacts, FailingRun, Finding, GuidedSearch, Job, Nondeterminism, ScenarioResults,
 };
-use seedstorm_campaign::runner::{RunOptions, Runner};
+use seedstorm_campaign::runner::{RunOptions, Runner, TightTimeout, tight_timeout};
 use seedstorm_campaign::shrink::{self, ShrinkBudget, ShrinkListener, ShrunkScenario};
 use seedstorm_kernel::panics::{CaughtPanic, catch_panic};
 use seedstorm_kernel::scenario::Reproducer;
@@ -129,7 +129,7 @@ impl FailureArgs {
     ) -> Result<Vec<Saved>, CliError> {
         let save = |finding: &mut Finding| {
             let saved = self.save_reproducer(runs, finding)?;
-            finding.kept = Some(saved.artifacts());
+            finding.kept = Some(Artifacts { tight_timeout: saved.tight_timeout(runs.0.runner), ..saved.artifacts() });
             Ok(saved)
         };
         results.tally.findings.iter_mut().map(save).collect()
@@ -214,13 +214,16 @@ impl FailureArgs {
         control: ShrinkControl<'_>,
     ) -> Result<(Artifacts, Duration), CliError> {
         let (Saved { reproducer, path, .. }, mut artifacts) = (saved, saved.artifacts());
+        let Reproducer { scenario, plan, seed, .. } = reproducer;
+        artifacts.tight_timeout = saved.tight_timeout(job.runner);
+        if self.no_reports && !job.runner.capabilities().has_requests_and_logs {
+            artifacts.explanation = RunRequest { runner: job.runner, scenario, plan }.explain(outcome, control.0);
+        }
         // The page of a run that exceeded its event budget is very large, and shows no more than the text report.
         if !self.no_reports && !outcome.is_endless() {
-            let commands = ReplayCommands { replay: &artifacts.replay, before: None };
-            let Reproducer { scenario, plan, seed, .. } = reproducer;
             let (source, open) = (job.document.file().unwrap_or_default(), drawn_settings(job.document.value()));
             let run = RunSetup { runner: job.runner, scenario, plan, seed: *seed, source, open: &open };
-            match SavedReport::of((&run, outcome), (path, &commands), Extras::default(), control.0) {
+            match SavedReport::of((&run, outcome), (path, &artifacts.replay), Extras::default(), control.0) {
                 Err(error) if error.exit == Exit::Interrupted => return Ok((artifacts, Duration::ZERO)),
                 report => report?.add_to(&mut artifacts),
             }
@@ -250,6 +253,10 @@ impl Saved {
         let reproducer = self.path.display().to_string();
         let replay = command(&format!("replay {}", quote(&reproducer)));
         Artifacts { reproducer, replay, last_faults: self.last_faults(), ..Artifacts::default() }
+    }
+
+    pub(crate) fn tight_timeout(&self, runner: &dyn Runner) -> Option<TightTimeout> {
+        tight_timeout(runner, &self.reproducer.scenario, self.reproducer.verdict.as_ref()?)
     }
 
     /// The last faults that the plan of programs has before the violation, such as `kill-1 at 1.2s`.
@@ -347,7 +354,8 @@ fn shrink_failure(
         return Ok((None, is_late().then(|| format!("not shrunk: {too_late}"))));
     };
     let (saved, note) = save_shrunk(job.runner, &shrunk, &default_output(path), stop)?;
-    let mut why = shrunk.why;
+    let is_renumbered = shrunk.scenario.nodes != reproducer.scenario.nodes && job.node_names().0.is_empty();
+    let mut why = if is_renumbered { shrunk.why_without_nodes } else { shrunk.why };
     if let Some(note) = note {
         why += &format!("; {note}");
     }

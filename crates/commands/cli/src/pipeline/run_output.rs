@@ -9,7 +9,7 @@ use super::captures::Captures;
 use super::failure_files::save_text;
 use super::recording::Recording;
 use super::reproducer_file::FAILURES;
-use super::run_page::{self, Extras, ReplayCommands};
+use super::run_page::{self, Extras};
 use super::run_request::RunRequest;
 use super::scenario_campaign::all_cores;
 use crate::report::TextFormat;
@@ -207,6 +207,11 @@ impl RunOutput {
         !self.verbose
     }
 
+    /// The story of a violation, if the report ends with it.
+    pub(crate) fn final_story<'a>(&self, outcome: &Outcome, story: Option<&'a Explanation>) -> Option<&'a Explanation> {
+        story.filter(|_| self.is_brief() && outcome.violation.is_some())
+    }
+
     /// Whether the report of a failure of this protocol begins with its answer, which takes further runs.
     pub(crate) fn begins_with_answer(&self, runner: &dyn Runner) -> bool {
         runner.capabilities().has_requests_and_logs && !self.segments
@@ -258,7 +263,7 @@ impl RunOutput {
     pub(crate) fn page(
         &self,
         (run, outcome, verdict): (&RunSetup<'_>, &Outcome, &RunVerdict),
-        (commands, recording): (&ReplayCommands<'_>, Option<&Recording>),
+        (replay, recording): (&str, Option<&Recording>),
         explanation: Option<&Explanation>,
         until: Option<Time>,
     ) -> Result<String, CliError> {
@@ -278,7 +283,7 @@ impl RunOutput {
         };
         let request = RunRequest { runner: run.runner, scenario: run.scenario, plan: run.plan };
         let rerun = |options: RunOptions<'_>| request.run(RunOptions { until, ..options });
-        run_page::page((run, outcome, verdict), commands, extras, rerun)
+        run_page::page((run, outcome, verdict), replay, extras, rerun)
     }
 
     /// Writes the HTML page and opens it, as far as that is requested. No run may follow, because it also

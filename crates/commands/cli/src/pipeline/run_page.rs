@@ -18,14 +18,6 @@ use seedstorm_campaign::runner::{RunOptions, RunResult, StateObserver};
 use seedstorm_kernel::sim::{Outcome, Record, RecordKind, Tracer};
 use seedstorm_model::explain::Explanation;
 
-/// The commands that a page shows to replay its run.
-pub(crate) struct ReplayCommands<'a> {
-    /// The command that replays the run.
-    pub(crate) replay: &'a str,
-    /// The command that writes the reproducer first, if there is none yet.
-    pub(crate) before: Option<&'a str>,
-}
-
 /// What a page has besides the run itself.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Extras<'a> {
@@ -46,15 +38,14 @@ pub(crate) struct Extras<'a> {
 /// The page of the run that had this outcome. `rerun` runs it again, once at most.
 pub(crate) fn page(
     (run, outcome, verdict): (&RunSetup<'_>, &Outcome, &RunVerdict),
-    commands: &ReplayCommands<'_>,
+    replay: &str,
     extras: Extras<'_>,
     rerun: impl FnOnce(RunOptions<'_>) -> Result<RunResult, CliError>,
 ) -> Result<String, CliError> {
     let RunSetup { runner, scenario, plan, .. } = *run;
     let Extras { recording, chances, why, has_segments, .. } = extras;
     let (layout, excerpt) = (scenario.nodes.layout(runner.groups())?, Excerpt::default());
-    let (replay, save_command) = (commands.replay, commands.before);
-    let page = Page { run, layout: &layout, outcome, verdict, excerpt: &excerpt, replay, save_command };
+    let page = Page { run, layout: &layout, outcome, verdict, excerpt: &excerpt, replay, save_command: None };
     if has_segments || !runner.capabilities().has_requests_and_logs {
         return page_of_events(page, extras, rerun);
     }

@@ -103,10 +103,12 @@ impl RunRequest<'_> {
         (difference.happened[0] != difference.happened[1] && !stop.load(Ordering::Relaxed)).then_some(difference)
     }
 
-    /// Runs it again to let the protocol explain the violation of a safety property in `outcome`. A panic in the
-    /// protocol's explanation is printed, and does not change the verdict.
+    /// Runs it again to let the protocol explain the violation in `outcome`. A panic in the protocol's explanation is
+    /// printed, and does not change the verdict.
     pub(crate) fn explain(&self, outcome: &Outcome, stop: &AtomicBool) -> Option<Explanation> {
-        let violation = outcome.violation.as_ref().filter(|_| outcome.ending == Ending::Safety)?;
+        // Programs and services have answers of their own.
+        let is_stuck = outcome.ending == Ending::Liveness && !self.runner.capabilities().has_requests_and_logs;
+        let violation = outcome.violation.as_ref().filter(|_| outcome.ending == Ending::Safety || is_stuck)?;
         let typed = self.runner.typed(self.scenario).ok()?;
         catch_and_print_panic(|| typed.explain(self.scenario, self.plan, violation, stop)).ok()?
     }

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use super::failure_files::save_text;
 use super::recording::Recording;
 use super::reproducer_file::with_ending;
-use super::run_page::{self, Extras, ReplayCommands};
+use super::run_page::{self, Extras};
 use super::run_request::{RunRequest, nondeterminism_error};
 use crate::report::run::first_screen;
 use crate::report::run::setup::RunSetup;
@@ -40,7 +40,7 @@ impl SavedReport {
     /// Writes the report of the run that had this outcome, beside this file.
     pub(crate) fn of(
         (run, outcome): (&RunSetup<'_>, &Outcome),
-        (beside, commands): (&Path, &ReplayCommands<'_>),
+        (beside, replay): (&Path, &str),
         extras: Extras<'_>,
         stop: &AtomicBool,
     ) -> Result<Self, CliError> {
@@ -54,7 +54,7 @@ impl SavedReport {
         let explanation = request.explain(outcome, stop);
         let page = run_page::page(
             (run, outcome, &run_verdict(expect, outcome)),
-            commands,
+            replay,
             Extras { recording, explanation: explanation.as_ref(), ..extras },
             |options| request.run_until(options, stop),
         )?;
@@ -91,12 +91,7 @@ impl SavedReport {
             why,
             ..Extras::default()
         };
-        let mut saved = Self::of(
-            (&run, &outcome),
-            (file, &ReplayCommands { replay: &replay, before: None }),
-            extras,
-            &AtomicBool::new(false),
-        )?;
+        let mut saved = Self::of((&run, &outcome), (file, &replay), extras, &AtomicBool::new(false))?;
         saved.answer.iter_mut().for_each(|answer| answer.is_shrunk = true);
         Ok(saved)
     }

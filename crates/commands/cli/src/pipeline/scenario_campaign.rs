@@ -31,6 +31,10 @@ pub(crate) struct ScenarioCampaign<'a> {
     /// The seeds that all shards run together, if their number is known.
     pub(crate) asked: Option<Range<u64>>,
     pub(crate) bug: Option<&'a str>,
+    /// Whether the results are vacuous if that bug is not found.
+    pub(crate) must_find_bug: bool,
+    /// The settings of `--set`.
+    pub(crate) set: &'a [String],
     /// The services that `--only` names.
     pub(crate) only: &'a [String],
     pub(crate) is_shard: bool,
@@ -121,6 +125,8 @@ impl ScenarioCampaign<'_> {
             file: scenario_path(job),
             protocol: job.runner.name().to_owned(),
             bug: self.bug.map(str::to_owned),
+            must_find_bug: self.must_find_bug,
+            set: self.set.to_vec(),
             only: self.only.to_vec(),
             seeds,
             asked: self.asked.as_ref().map(|asked| [asked.start, asked.end]),
@@ -154,8 +160,10 @@ impl ScenarioCampaign<'_> {
         let stop = limit.map_or(interrupt::stop_flag(), TimeLimit::final_flag);
         let seeds = plural(results.recheck.digests.len() as u64, "seed");
         progress.show_activity(&format!("; repeating {seeds} in another process"));
-        let compared =
-            digests::compare_with_subprocess(job, self.bug, self.only, self.options.jobs, &mut results.recheck, stop);
+        let bug = self.bug.iter().map(|bug| format!("--bug={bug}"));
+        let set = self.set.iter().map(|setting| format!("--set={setting}"));
+        let options: Vec<String> = bug.chain(set).chain(self.only.iter().map(|it| format!("--only={it}"))).collect();
+        let compared = digests::compare_with_subprocess(job, &options, self.options.jobs, &mut results.recheck, stop);
         let mut errors = Vec::from_iter(compared.err());
         progress.show_activity("");
         errors.extend(results.recheck.locate_difference(job, stop).err().map(CliError::from));
@@ -179,9 +187,11 @@ impl ScenarioCampaign<'_> {
         errors
     }
 
-    /// Finds what the runs did not test. Runs that become what is usual are not compared with earlier ones.
+    /// Finds what the runs did not test. Runs that become what is usual, or that have other settings, are not compared
+    /// with earlier ones.
     fn compare_with_usual(&self, job: &Job<'_>, results: &mut ScenarioResults) -> Result<(), CliError> {
-        let usual = if self.saves_frequencies { Ok(None) } else { Frequencies::load(&job.document) };
+        let usual =
+            if self.saves_frequencies || !self.set.is_empty() { Ok(None) } else { Frequencies::load(&job.document) };
         results.find_coverage_gaps(job, usual.as_ref().ok().and_then(Option::as_ref));
         usual.map(|_| ()).map_err(CliError::input)
     }

@@ -87,6 +87,7 @@ pub(crate) fn note_built_in(paths: &[PathBuf], console: &Console) {
     for path in paths.iter().filter(|path| !shipped::directory(path).is_empty()) {
         console.print_note(&format!("{} does not exist here, so the built-in directory is used", path.display()));
     }
+    paths.iter().for_each(|path| note_built_in_file(path, console));
     let is_compose = |path: &&PathBuf| is_yaml(path) && !has_version_line(path);
     if paths.iter().filter(is_compose).count() > 1 {
         console.print_note("each Compose file runs by itself; to merge them, name them under `compose` in a scenario");
@@ -95,6 +96,13 @@ pub(crate) fn note_built_in(paths: &[PathBuf], console: &Console) {
         let left_out = Listing::of(path).map(|listing| listing.left_out).unwrap_or_default();
         let is_named = |file: &PathBuf| paths.contains(file);
         note_left_out(path, &left_out.into_iter().filter(|file| !is_named(file)).collect::<Vec<_>>(), console);
+    }
+}
+
+/// Says so if the path of a file that does not exist stands for a built-in scenario.
+pub(crate) fn note_built_in_file(path: &Path, console: &Console) {
+    if let Some((name, _)) = shipped::scenario(path).filter(|_| path.extension().is_some()) {
+        console.print_note(&format!("{} does not exist here, so the built-in {name} is used", path.display()));
     }
 }
 

@@ -1,13 +1,17 @@
 //! Completes the design of a sweep over an application: its variables, and its default axes.
 
+use std::collections::BTreeSet;
 use std::sync::atomic::AtomicBool;
 
 use serde_json::Value;
 
-use super::axis::Axis;
+use super::axis::{self, Axis};
 use super::design::Design;
+use crate::settings::PlainFault;
 use seedstorm_base::rng::Seed;
-use seedstorm_campaign::application_grid::{ApplicationGrid, condition, dependencies, spelled};
+use seedstorm_campaign::application_grid::{
+    ApplicationGrid, Point, condition, dependencies, is_variable, known_variables, spelled,
+};
 use seedstorm_campaign::campaign::Job;
 use seedstorm_campaign::runner::{RunOptions, Runner};
 use seedstorm_kernel::scenario::ScenarioError;
@@ -26,19 +30,44 @@ impl Design {
         &mut self,
         load: &dyn Fn() -> Result<Value, ScenarioError>,
     ) -> Result<(), ScenarioError> {
-        let axes: Vec<Vec<_>> =
-            self.vary.iter().map(|axis| axis.points.iter().map(|point| &point.set).collect()).collect();
+        let paths = self.vary.iter().flat_map(Axis::paths).filter(|path| is_variable(path));
+        let like_faults: Vec<(&str, PlainFault)> =
+            paths.filter_map(|it| Some((it, PlainFault::meant_by(it)?))).collect();
+        let first: Vec<&Point> = self.vary.iter().map(|axis| &axis.points[0].set).collect();
+        let variables = if like_faults.is_empty() { BTreeSet::new() } else { known_variables(&first, load)? };
+        // Variables are usually written in capitals.
+        let is_misspelt = |(name, fault): &&(&str, PlainFault)| {
+            *name != fault.name() && *name == name.to_lowercase() && !variables.contains(*name)
+        };
+        if let Some((name, fault)) = like_faults.iter().find(is_misspelt) {
+            let message =
+                format!("--vary {name}: the application has no such variable; did you mean {}?", fault.name());
+            return Err(ScenarioError::new("", message));
+        }
+        self.name_faults(&variables)?;
+        let own = |point: &axis::Point| {
+            let mut own = point.set.clone();
+            own.retain(|path, _| PlainFault::named(path).is_none() || variables.contains(path));
+            own
+        };
+        let points: Vec<Vec<Point>> = self.vary.iter().map(|axis| axis.points.iter().map(own).collect()).collect();
+        let axes: Vec<Vec<&Point>> = points.iter().map(|points| points.iter().collect()).collect();
         self.application = ApplicationGrid::of(&self.scenario, &axes, load)?;
         // A list such as `0,50ms` gets its unit.
         for axis in self.vary.iter_mut().filter(|_| self.application.is_some()) {
             if let Some((_, field)) = condition(&axis.name)
-                && axis.points.iter().all(|it| it.set.len() == 1 && it.set.contains_key(&axis.name))
+                && axis.is_one_setting()
             {
                 *axis =
                     Axis::over(&axis.name, axis.points.iter().map(|it| spelled(field, &it.set[&axis.name])).collect());
             }
         }
         Ok(())
+    }
+
+    /// Lets the conditions that [`vary_dependencies`](Self::vary_dependencies) adds vary one at a time.
+    pub(crate) fn vary_one_at_a_time(&mut self) {
+        self.application.iter_mut().for_each(|grid| grid.one_at_a_time = true);
     }
 
     /// Runs the application once, and adds axes for each service that it depends on.
@@ -49,12 +78,13 @@ impl Design {
     ) -> Result<(), ScenarioError> {
         let job = Job::new(runners, self.scenario(0)?)?;
         let (_, result) = job.draw(Seed(0))?.run(RunOptions { stop: Some(stop), ..RunOptions::default() })?;
+        let constants = self.vary.len();
         for service in result.outcome.wire.as_deref().map(dependencies).unwrap_or_default() {
             for (field, values) in DEFAULT_AXES {
                 self.vary.push(Axis::over(&format!("{service}.{field}"), values.map(Value::from).into()));
             }
         }
-        if !self.vary.is_empty() {
+        if self.vary.len() > constants {
             return Ok(());
         }
         let mut why = result.outcome.obstacles.clone();

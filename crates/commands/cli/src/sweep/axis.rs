@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
+use crate::settings::{NEVER, PlainFault, fault_kind, is_never, parse_value, text_of};
 use seedstorm_base::rng::Ratio;
 use seedstorm_base::time::{Span, decimal};
 use seedstorm_campaign::application_grid::is_variable;
@@ -17,6 +18,13 @@ pub struct Axis {
     pub unit: Unit,
     /// Its points, in order.
     pub points: Vec<Point>,
+    /// Whether it takes turns with other such axes: while one varies, the others stay at their first point.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub in_turn: bool,
+    /// The values as they were written, until it is known whether the name is that of a fault or of a variable.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub written: Option<String>,
 }
 
 /// The unit of the positions on an axis.
@@ -52,7 +60,10 @@ impl Axis {
     /// Creates an axis over one setting.
     #[must_use]
     pub fn over(path: &str, values: Vec<Value>) -> Self {
-        let points = values.into_iter().map(|value| (text_of(&value), Map::from_iter([(path.to_owned(), value)])));
+        // Zero would put "no such fault" beside the most frequent ones.
+        let is_interval = fault_kind(path).is_some() && path.ends_with(".every");
+        let values = values.into_iter().map(|value| if is_interval && is_never(&value) { NEVER.into() } else { value });
+        let points = values.map(|value| (text_of(&value), Map::from_iter([(path.to_owned(), value)])));
         Self::new(path, points.collect())
     }
 
@@ -64,23 +75,65 @@ impl Axis {
             let x = position(&label).filter(|&(of, _)| of == unit).map_or(n as f64, |(_, x)| x);
             Point { label, x, set }
         };
-        Self { name: name.to_owned(), unit, points: points.into_iter().enumerate().map(place).collect() }
+        let points = points.into_iter().enumerate().map(place).collect();
+        Self { name: name.to_owned(), unit, points, in_turn: false, written: None }
     }
 
-    /// Parses an axis such as `network.loss=0%..20%/2%`, `nodes=3,5,7` or `run_for=1s..64s*2`.
+    /// Parses an axis such as `crashes=0..30`, `network.loss=0%..20%/2%`, `nodes=3,5,7` or `run_for=1s..64s*2`.
     ///
     /// # Errors
     /// The text is invalid. The message says what was expected.
     pub fn parse(text: &str) -> Result<Self, String> {
         let Some((path, values)) = text.split_once('=') else {
-            return Err(format!("{text:?}: expected a setting and its values, such as network.loss=0%..20%/2%"));
+            return Err(format!("{text:?}: expected a setting and its values, such as crashes=0..30"));
         };
+        let Some(fault) = PlainFault::named(path.trim()) else {
+            let meant = PlainFault::meant_by(path.trim()).map(|fault| format!("; did you mean {}?", fault.name()));
+            return Self::of_setting(path, values).map_err(|why| why + &meant.unwrap_or_default());
+        };
+        let axis = Self::of_setting(path, values).or_else(|_| Self::of_fault(fault, values))?;
+        Ok(Self { written: Some(values.to_owned()), ..axis })
+    }
+
+    /// Parses the values of a fault. A range without a step has about seven points.
+    fn of_fault(fault: PlainFault, values: &str) -> Result<Self, String> {
+        let parsed = decimal_range(values).map_or_else(|| parse_values(values.trim(), Some(fault)), Ok);
+        Self::over(fault.name(), parsed.map_err(|why| format!("{}: {why}", fault.name()))?).as_fault(fault)
+    }
+
+    /// Returns the axis of a fault that this one stands for. Its values have their units.
+    pub(super) fn as_fault(&self, fault: PlainFault) -> Result<Self, String> {
+        let axis = match &self.written {
+            Some(written) => Self::of_fault(fault, written)?,
+            None => {
+                let values = self.points.iter().map(|point| fault.spelled(&point.set[&self.name]));
+                let values: Result<Vec<Value>, String> = values.collect();
+                Self::over(&self.name, values.map_err(|why| format!("{}: {why}", self.name))?)
+            }
+        };
+        Ok(Self { in_turn: self.in_turn, ..axis })
+    }
+
+    /// Returns whether it changes only the setting that it is named after.
+    pub(crate) fn is_one_setting(&self) -> bool {
+        self.points.iter().all(|point| point.set.len() == 1 && point.set.contains_key(&self.name))
+    }
+
+    /// Returns whether each of its values is the same multiple of the one before.
+    pub(crate) fn is_geometric(&self) -> bool {
+        let factors: Vec<f64> = self.points.windows(2).map(|pair| pair[1].x / pair[0].x).collect();
+        let [first, _, ..] = factors[..] else { return false };
+        let is_steep = first.is_normal() && first > 0.0 && first.max(1.0 / first) >= 1.5 && self.points[0].x > 0.0;
+        self.unit != Unit::Names && is_steep && factors.iter().all(|factor| (factor / first - 1.0).abs() < 0.01)
+    }
+
+    fn of_setting(path: &str, values: &str) -> Result<Self, String> {
         if is_variable(path.trim())
             && let Some(decimals) = decimal_range(values)
         {
             return Ok(Self::over(path.trim(), decimals));
         }
-        let mut parsed = parse_values(values.trim()).map_err(|why| format!("{}: {why}", path.trim()))?;
+        let mut parsed = parse_values(values.trim(), None).map_err(|why| format!("{}: {why}", path.trim()))?;
         // A variable gets a number such as 15.10 as it is written.
         for (value, written) in parsed.iter_mut().zip(split(values)?) {
             if value.is_f64() && is_variable(path.trim()) {
@@ -146,11 +199,6 @@ impl Axis {
     }
 }
 
-/// Returns the label of a value.
-fn text_of(value: &Value) -> String {
-    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
-}
-
 /// Returns the position of a label, and its unit.
 fn position(label: &str) -> Option<(Unit, f64)> {
     if let Ok(number) = label.parse::<f64>() {
@@ -168,7 +216,7 @@ fn unit_of<'a>(mut labels: impl Iterator<Item = &'a str>) -> Unit {
 }
 
 /// Parses values: a list, or a range with a step or a factor.
-fn parse_values(text: &str) -> Result<Vec<Value>, String> {
+fn parse_values(text: &str, fault: Option<PlainFault>) -> Result<Vec<Value>, String> {
     if text.is_empty() {
         return Err("no values at all; give some, such as 3,5,7 or 0%..20%/2%".to_owned());
     }
@@ -176,20 +224,9 @@ fn parse_values(text: &str) -> Result<Vec<Value>, String> {
     if let ([one], false) = (parts.as_slice(), text.starts_with(['[', '{', '"']))
         && let Some((low, rest)) = one.split_once("..")
     {
-        return range(low.trim(), rest.trim());
+        return range(low.trim(), rest.trim(), fault);
     }
-    parts.into_iter().map(value).collect()
-}
-
-fn value(text: &str) -> Result<Value, String> {
-    let text = text.trim();
-    if text.is_empty() {
-        return Err("an empty value; write \"\" for an empty text".to_owned());
-    }
-    if text.starts_with(['[', '{', '"']) {
-        return serde_json::from_str(text).map_err(|error| format!("{text}: this is not JSON: {error}"));
-    }
-    Ok(serde_json::from_str(text).ok().filter(|value: &Value| !value.is_string()).unwrap_or_else(|| text.into()))
+    parts.into_iter().map(parse_value).collect()
 }
 
 /// Splits a list at its commas, except for those in brackets and quotes.
@@ -237,12 +274,13 @@ enum Stride {
     Factor(u64),
 }
 
-fn range(low: &str, rest: &str) -> Result<Vec<Value>, String> {
+fn range(low: &str, rest: &str, fault: Option<PlainFault>) -> Result<Vec<Value>, String> {
     let (high, stride) = match (rest.split_once('/'), rest.split_once('*')) {
         (Some((high, step)), _) => (high.trim(), Some((false, step.trim()))),
         (_, Some((high, factor))) => (high.trim(), Some((true, factor.trim()))),
         (None, None) => (rest, None),
     };
+    let low = if low == "0" && fault == Some(PlainFault::Delay) { "0ms" } else { low };
     let kinds = [Kind::Whole, Kind::Time, Kind::Odds];
     let fits = |kind: &Kind| kind.read(low).is_some() && kind.read(high).is_some();
     let Some(kind) = kinds.into_iter().find(fits) else {
@@ -265,6 +303,7 @@ fn range(low: &str, rest: &str) -> Result<Vec<Value>, String> {
             let expected = "the step must be of the same kind as the ends, and not zero";
             Stride::Step(step.ok_or_else(|| format!("{low}..{high}: {expected}"))?)
         }
+        None if fault.is_some() => return Ok(spread(from, to).into_iter().map(|at| kind.write(at)).collect()),
         None if kind == Kind::Whole => Stride::Step(1),
         None => {
             return Err(format!(
@@ -274,6 +313,24 @@ fn range(low: &str, rest: &str) -> Result<Vec<Value>, String> {
         }
     };
     walk(from, to, stride).map(|values| values.into_iter().map(|at| kind.write(at)).collect())
+}
+
+/// About seven round values from one end of a range to the other.
+fn spread(from: u64, to: u64) -> Vec<u64> {
+    let width = to - from;
+    let magnitude = |value: u64| 10_u64.pow(value.max(1).ilog10());
+    // Round steps have one digit, such as 40, or are a quarter of a power of ten.
+    let is_round = |step: &u64| {
+        step.is_multiple_of(magnitude(*step)) || step.saturating_mul(4) == magnitude(step.saturating_mul(4))
+    };
+    let even = [6, 5, 7, 8, 4]
+        .into_iter()
+        .filter(|&parts| width.is_multiple_of(parts))
+        .map(|parts| width / parts)
+        .find(is_round);
+    let step = even.unwrap_or_else(|| width.div_ceil(6) / magnitude(width / 6) * magnitude(width / 6)).max(1);
+    let inner = (0..).map_while(|n: u64| from.checked_add(step.checked_mul(n)?));
+    inner.take_while(|&at| at < to - step.min(width) / 2).chain([to]).collect()
 }
 
 fn walk(from: u64, to: u64, stride: Stride) -> Result<Vec<u64>, String> {
@@ -359,6 +416,32 @@ mod tests {
         let protocols = Axis::parse("protocol=raft,multi_paxos").unwrap();
         assert_eq!((protocols.unit, protocols.points[1].x), (Unit::Names, 1.0));
         assert_eq!(Axis::parse("run_for=1s,250ms").unwrap().points[1].x, 0.25);
+    }
+
+    #[test]
+    fn a_range_of_a_fault_has_about_seven_round_points() {
+        let of_fault = |text: &str| {
+            let axis = Axis::parse(text).unwrap();
+            let points = axis.as_fault(PlainFault::named(&axis.name).unwrap()).unwrap().points;
+            points.into_iter().map(|point| point.label).collect::<Vec<String>>().join(" ")
+        };
+        assert_eq!(of_fault("crashes=0..30"), "0 5 10 15 20 25 30");
+        assert_eq!(of_fault("partitions=0..3"), "0 1 2 3");
+        assert_eq!(of_fault("crashes=1..60"), "1 11 21 31 41 51 60");
+        assert_eq!(of_fault("crashes=5..5"), "5");
+        assert_eq!(of_fault("crashes=0..30/10"), "0 10 20 30");
+        assert_eq!(of_fault("crashes=0..1/0.5"), "0 0.5 1");
+        assert_eq!(of_fault("loss=0%..30%"), "0% 5% 10% 15% 20% 25% 30%");
+        assert_eq!(of_fault("loss=0,0.1"), "0% 10%");
+        assert_eq!(of_fault("delay=0..200ms"), "0s 40ms 80ms 120ms 160ms 200ms");
+        assert_eq!(labels("crashes=0..30").len(), 31, "a variable of this name has every value");
+    }
+
+    #[test]
+    fn geometric_series_are_recognised() {
+        let is_geometric = |values: &str| Axis::parse(&format!("a.b={values}")).unwrap().is_geometric();
+        assert!(["250ms..4s*2", "8s,2s,500ms", "1,10,100"].into_iter().all(is_geometric));
+        assert!(!["0,1,2", "1,2", "3,5,7", "a,b,c", "-1,-2,-4"].into_iter().any(is_geometric));
     }
 
     #[test]

@@ -9,7 +9,7 @@ use super::cell::{Cell, Figure};
 use super::design::Design;
 use super::precision::Width;
 use super::results::Results;
-use super::sample::{Metric, Unit, metric_of};
+use super::sample::{FORCED_WRITES, Metric, Unit, metric_of};
 use super::wire::{Part, describes_load};
 use seedstorm_campaign::campaign::stats::normal_quantile;
 
@@ -120,6 +120,8 @@ fn pairs<'a>(now: &'a Results, before: &'a Results, names: &'a [String]) -> Vec<
                 && (describes_load(metric_of(name))
                     || part == Some(&Part::Background)
                     || is.is_none() && may_be_missing);
+            // Earlier versions gave programs a zero here.
+            let is_skipped = is_skipped || name == FORCED_WRITES && is.is_none() && was.value == 0.0;
             if let Some(metric) = before.metric(name).filter(|_| !is_skipped && is_comparable(name, cell, &changed)) {
                 pairs.push(Pair { cell, part, name, metric, is, was });
             }
@@ -204,7 +206,7 @@ pub(crate) fn measured_otherwise<'a>(now: &Results, before: &'a Results) -> Vec<
         && ["0.3.", "0.4."].iter().any(|old| before.header.version.starts_with(old))
         && (&now.header.version, &now.header.revision) != (&before.header.version, &before.header.revision);
     let is_affected = |&name: &&str| match name {
-        "response_time" | "idle_traffic" => is_changed(name),
+        "response_time" | "idle_traffic" | "blocked_time" => is_changed(name),
         "outage" => is_changed(name) || missed_failovers,
         "served_time_share" | "downtime_per_year" => missed_failovers,
         _ => false,

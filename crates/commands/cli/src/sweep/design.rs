@@ -7,18 +7,17 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use super::axis::Axis;
+use super::calm;
 use super::chart_spec::{ChartSpec, Kind};
-use super::node_settings::{inherit, own_setting};
 use super::precision::PrecisionTarget;
 use super::sample::{VIOLATIONS, Wanted};
+use crate::settings::{self, KnownPaths};
 use seedstorm_application::spec::PROTOCOL;
 use seedstorm_base::json;
-use seedstorm_base::suggest::closest_name;
 use seedstorm_campaign::application_grid::{ApplicationGrid, is_application, is_own_path};
 use seedstorm_campaign::campaign::Job;
 use seedstorm_campaign::runner::Runner;
 use seedstorm_campaign::shipped;
-use seedstorm_kernel::scenario::setting::{get, set, without_indices};
 use seedstorm_kernel::scenario::{Document, ScenarioError};
 
 #[cfg(feature = "schema")]
@@ -80,7 +79,8 @@ pub fn is_sweep(document: &Document) -> bool {
 }
 
 impl Design {
-    /// Loads a sweep from a file with a sweep or a scenario, and applies the settings from the command line.
+    /// Loads a sweep from a file with a sweep or a scenario, and applies the settings from the command line. The name
+    /// of a built-in protocol stands for a calm cluster.
     ///
     /// # Errors
     /// The file or a setting is invalid.
@@ -107,7 +107,9 @@ impl Design {
             Ok::<_, ScenarioError>(document)
         };
         let document = load(path)?;
-        let design = if is_sweep(&document) {
+        let design = if let Some(protocol) = shipped::protocol(path) {
+            Self::from_scenario(&calm::scenario(protocol)?)
+        } else if is_sweep(&document) {
             Self::read(&document, path, &load)?
         } else if document.value().get("plan").is_some() && document.protocol().is_none() {
             let message = "this is a reproducer; a sweep needs a scenario";
@@ -131,7 +133,7 @@ impl Design {
         for axis in vary {
             // An axis from the command line replaces the one in the file.
             match design.vary.iter_mut().find(|known| known.name == axis.name) {
-                Some(known) => *known = axis,
+                Some(known) => *known = Axis { in_turn: known.in_turn, ..axis },
                 None => design.vary.push(axis),
             }
         }
@@ -147,6 +149,11 @@ impl Design {
         if let (Some(bug), Some(fields)) = (bug, design.scenario.as_object_mut()) {
             fields.insert("bug".to_owned(), bug.into());
         }
+        design.exempt_from_swarm();
+        // The variables of an application are known only when its traffic is measured.
+        if !is_application(&design.scenario) {
+            design.name_faults(&BTreeSet::new())?;
+        }
         Ok(design)
     }
 
@@ -161,50 +168,6 @@ impl Design {
             metrics: Vec::new(),
             charts: Vec::new(),
         }
-    }
-
-    /// Returns whether each axis varies alone. The first cell then has the first point of every axis, and the other
-    /// points follow, axis by axis.
-    pub(crate) fn is_one_at_a_time(&self) -> bool {
-        self.application.as_ref().is_some_and(|grid| grid.one_at_a_time)
-    }
-
-    /// Returns the number of cells, or `None` if it is out of range.
-    #[must_use]
-    pub fn cells(&self) -> Option<usize> {
-        if self.is_one_at_a_time() {
-            return self.vary.iter().try_fold(1, |cells, axis| Some(cells + axis.points.len().checked_sub(1)?));
-        }
-        self.vary.iter().try_fold(1_usize, |cells, axis| cells.checked_mul(axis.points.len()))
-    }
-
-    /// Returns the index of a cell's point on each axis. The last axis varies fastest.
-    #[must_use]
-    pub fn coordinates(&self, cell: usize) -> Vec<usize> {
-        let mut rest = cell;
-        let mut place: Vec<usize> = Vec::with_capacity(self.vary.len());
-        if self.is_one_at_a_time() {
-            for axis in &self.vary {
-                let is_varied = rest < axis.points.len();
-                place.push(if is_varied { rest } else { 0 });
-                rest = if is_varied { 0 } else { rest + 1 - axis.points.len() };
-            }
-            return place;
-        }
-        for axis in self.vary.iter().rev() {
-            place.push(rest % axis.points.len());
-            rest /= axis.points.len();
-        }
-        place.reverse();
-        place
-    }
-
-    /// Returns the cell with these [coordinates](Self::coordinates), if the grid has it.
-    pub(crate) fn cell_at(&self, coordinates: &[usize]) -> Option<usize> {
-        if self.is_one_at_a_time() {
-            return (0..self.cells()?).find(|&cell| self.coordinates(cell) == coordinates);
-        }
-        Some(self.vary.iter().zip(coordinates).fold(0, |cell, (axis, point)| cell * axis.points.len() + point))
     }
 
     /// Returns the labels of a cell's points.
@@ -229,24 +192,7 @@ impl Design {
     /// # Errors
     /// A setting does not fit into the scenario.
     pub fn with<'a>(&self, settings: impl Iterator<Item = &'a Map<String, Value>>) -> Result<Document, ScenarioError> {
-        self.with_settings(settings.flatten().collect())
-    }
-
-    fn with_settings(&self, mut settings: Vec<(&String, &Value)>) -> Result<Document, ScenarioError> {
-        let mut scenario = match &self.application {
-            Some(grid) => grid.scenario(&self.scenario, &settings),
-            None => self.scenario.clone(),
-        };
-        settings.retain(|(path, _)| self.application.is_none() || !is_own_path(path));
-        let (named, settings): (Vec<_>, Vec<_>) =
-            settings.into_iter().partition(|(path, _)| path.starts_with(VARIABLE_PREFIX));
-        // A node's own setting starts from the shared one, which another axis may change.
-        let (own, shared): (Vec<_>, Vec<_>) = settings.into_iter().partition(|(path, _)| own_setting(path).is_some());
-        for (path, value) in shared.into_iter().chain(own) {
-            let changed = inherit(&mut scenario, path).and_then(|()| set(&mut scenario, path, value.clone()));
-            changed.map_err(|why| ScenarioError::new("", format!("--vary {why}")))?;
-        }
-        substitute_variables(&mut scenario, &named);
+        let (mut scenario, _) = self.changed(settings.flatten().collect())?;
         // An anchored fault may never begin, so the rate of faults would not be the stated one.
         if scenario["protocol"] == PROTOCOL
             && let Some(faults) = scenario.get_mut("faults").and_then(Value::as_object_mut)
@@ -254,6 +200,28 @@ impl Design {
             faults.entry("anchored").or_insert("0%".into());
         }
         Document::parse(&json::to_string_pretty(&scenario))
+    }
+
+    /// Returns the scenario with these settings, and what [`settings::apply`] says about its faults.
+    pub(super) fn changed(&self, all: Vec<(&String, &Value)>) -> Result<(Value, Vec<String>), ScenarioError> {
+        let (of_application, settings): (Vec<_>, Vec<_>) = all.into_iter().partition(|(path, _)| self.is_own(path));
+        let mut scenario = match &self.application {
+            Some(grid) => grid.scenario(&self.scenario, &of_application),
+            None => self.scenario.clone(),
+        };
+        let (named, settings): (Vec<_>, Vec<_>) =
+            settings.into_iter().partition(|(path, _)| path.starts_with(VARIABLE_PREFIX));
+        // A rate of faults depends on their durations, which may be variables.
+        let mut values: Vec<Value> = settings.iter().map(|&(_, value)| value.clone()).collect();
+        values.iter_mut().chain([&mut scenario]).for_each(|value| substitute_variables(value, &named));
+        let settings: Vec<(&String, &Value)> = settings.iter().map(|&(path, _)| path).zip(&values).collect();
+        let notes = settings::apply(&mut scenario, &settings);
+        Ok((scenario, notes.map_err(|why| ScenarioError::new("", format!("--vary {why}")))?))
+    }
+
+    /// Returns whether a path is a condition or a variable of the application.
+    fn is_own(&self, path: &str) -> bool {
+        self.application.is_some() && is_own_path(path) && self.plain_fault(path).is_none()
     }
 
     /// Writes the numbers of an axis over a probability, as in `network.loss=0,0.1`, in the form that scenarios take.
@@ -368,7 +336,7 @@ impl Design {
         })
     }
 
-    fn check_path(&self, path: &str, known: Option<&BTreeSet<String>>) -> Result<(), String> {
+    fn check_path(&self, path: &str, known: &KnownPaths) -> Result<(), String> {
         if path.starts_with(VARIABLE_PREFIX) {
             let is_meant = self.uses_variable(path);
             return if is_meant {
@@ -377,50 +345,34 @@ impl Design {
                 Err("neither the scenario nor an axis uses this variable as a value".to_owned())
             };
         }
-        if self.application.is_some() && is_own_path(path) {
-            return Ok(());
-        }
-        let shared = own_setting(path).map(|(_, setting)| format!("params.{setting}"));
-        let is_known = |known: &BTreeSet<String>| known.contains(&without_indices(shared.as_deref().unwrap_or(path)));
-        let is_stated = shared.as_ref().is_some_and(|shared| get(&self.scenario, shared).is_some());
-        if known.is_none_or(is_known) || is_stated || get(&self.scenario, path).is_some() {
-            return Ok(());
-        }
-        let near = closest_name(shared.as_deref().unwrap_or(path), known.into_iter().flatten().map(String::as_str));
-        let near = near.map_or_else(String::new, |near| format!("; did you mean {near}?"));
-        Err(format!("scenarios have no such setting{near} (`schema` shows them all)"))
+        if self.is_own(path) { Ok(()) } else { known.check(&self.scenario, path) }
     }
 
     fn check_paths(&self, runners: &[&dyn Runner]) -> Result<(), ScenarioError> {
-        let known = known_paths(runners);
-        let mut taken: BTreeSet<String> = BTreeSet::new();
+        let known = KnownPaths::of(runners);
+        // The settings of earlier axes, and their names.
+        let mut taken: Vec<(&str, &str)> = Vec::new();
         for axis in &self.vary {
-            let paths: BTreeSet<&str> = axis.paths().collect();
-            for path in &paths {
-                self.check_path(path, known.as_ref())
-                    .map_err(|why| ScenarioError::new("", format!("--vary {path}: {why}")))?;
-                if let Some(other) = taken.iter().find(|other| is_part_of(path, other) || is_part_of(other, path)) {
-                    let message = format!("--vary {path}: another axis already changes {other}");
-                    return Err(ScenarioError::new("", message));
+            let names: BTreeSet<&str> = axis.paths().collect();
+            let path_of = |name| if self.is_own(name) { name } else { settings::path_of(name) };
+            for &name in &names {
+                let refuse = |why: String| ScenarioError::new("", format!("--vary {name}: {why}"));
+                self.check_path(name, &known).map_err(refuse)?;
+                let path = path_of(name);
+                // A fault with a plain name is applied last, so a section such as `network` may change too.
+                let contains =
+                    |whole: &str, part: &str, name: &str| is_part_of(part, whole) && (name == part || whole == part);
+                let overlaps = |&&(other, its_name): &&(&str, &str)| {
+                    contains(other, path, name) || contains(path, other, its_name)
+                };
+                if let Some((_, other)) = taken.iter().find(overlaps) {
+                    return Err(refuse(format!("another axis already changes {other}")));
                 }
             }
-            taken.extend(paths.into_iter().map(str::to_owned));
+            taken.extend(names.into_iter().map(|name| (path_of(name), name)));
         }
         Ok(())
     }
-}
-
-/// Returns the paths of all settings, according to the published schema. A program that was built without the schema
-/// returns `None`. It finds unknown settings when it checks the scenarios of the grid.
-#[cfg(feature = "schema")]
-fn known_paths(runners: &[&dyn Runner]) -> Option<BTreeSet<String>> {
-    let protocols: Vec<_> = runners.iter().map(|runner| runner.schema()).collect();
-    Some(seedstorm_kernel::scenario::setting::all_paths(&seedstorm_kernel::scenario::schema(&protocols)))
-}
-
-#[cfg(not(feature = "schema"))]
-fn known_paths(_runners: &[&dyn Runner]) -> Option<BTreeSet<String>> {
-    None
 }
 
 /// Prefix of a variable. It is not a setting, but stands for a value in other settings. So one axis can go through

@@ -15,7 +15,7 @@ use super::design::Design;
 use super::journal::{FinishedCell, Journal, Line, append};
 use super::precision::next_check;
 use super::results::merge_metrics;
-use super::sample::{Metric, Sample, Wanted};
+use super::sample::{FORCED_WRITES, Metric, Observation, Sample, Wanted};
 use seedstorm_base::rng::{Digest, Seed};
 use seedstorm_campaign::campaign::Job;
 use seedstorm_campaign::runner::{RunOptions, Runner};
@@ -72,6 +72,8 @@ pub trait SweepListener: Sync {
     /// Called with a number of runs that are unnecessary: they were saved earlier, or their cell is already precise
     /// enough.
     fn skipped(&self, runs: u64);
+    /// Called when a cell is finished, with the number of its runs.
+    fn cell_finished(&self, _runs: u64) {}
 }
 
 /// Measures one run. Returns `None` if interrupted.
@@ -87,7 +89,12 @@ pub fn measure_run(
     let run = || {
         let options = RunOptions { stop: Some(stop), ..RunOptions::default() };
         let (_, result) = job.draw(Seed(seed))?.run(options)?;
-        Ok((!result.interrupted).then(|| Sample::of(seed, &result.outcome, wanted)))
+        let (mut sample, metrics) = Sample::of(seed, &result.outcome, wanted);
+        // Only the syncs of records are counted, and not those of files.
+        if let Some(forced) = sample.seen.get_mut(FORCED_WRITES).filter(|_| job.runner.capabilities().has_files) {
+            *forced = Observation::CountEach(0, 0);
+        }
+        Ok((!result.interrupted).then_some((sample, metrics)))
     };
     let panicked_at_start = || {
         let (digest, broke, seen) = (Digest::default(), Some(PANIC.to_owned()), BTreeMap::new());
@@ -345,6 +352,7 @@ impl<'a> Shared<'a> {
                 continue;
             }
             self.listener.skipped(sweep.seeds().saturating_sub(open.samples.len() as u64));
+            self.listener.cell_finished(over.cell.seeds);
             scheduler.journal.close(&over).map_err(SweepError::Io)?;
             scheduler.finished.push(over);
             scheduler.open.remove(place);

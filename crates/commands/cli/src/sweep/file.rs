@@ -48,8 +48,8 @@ struct SweepFile {
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 struct AxisSpec {
-    /// The setting that varies, such as `network.loss`. An application also has conditions such as `db.latency`, and
-    /// its variables.
+    /// What varies: `crashes`, `partitions`, `loss`, `delay`, or a setting such as `params.heartbeat`. An application
+    /// also has conditions such as `db.latency`, and its variables.
     #[serde(default)]
     path: Option<String>,
     /// The values of the setting: a list, or a range such as `"0%..20%/2%"`.
@@ -61,6 +61,9 @@ struct AxisSpec {
     /// The points of a named axis, each with a label and its settings.
     #[serde(default)]
     points: Vec<PointSpec>,
+    /// Lets this axis take turns with other such axes: while one varies, the others stay at their first point.
+    #[serde(default)]
+    in_turn: bool,
 }
 
 /// A point on a named axis: a label, and the settings that apply at this point.
@@ -111,7 +114,10 @@ impl Design {
             }
         };
         let axis = |(n, vary): (usize, AxisSpec)| {
-            vary.axis().map_err(|why| document.add_place(ScenarioError::new(format!("vary[{n}]"), why)))
+            let in_turn = vary.in_turn;
+            vary.axis()
+                .map(|axis| Axis { in_turn, ..axis })
+                .map_err(|why| document.add_place(ScenarioError::new(format!("vary[{n}]"), why)))
         };
         let vary = file.vary.into_iter().enumerate().map(axis).collect::<Result<_, _>>()?;
         let defaults = Self::from_scenario(&scenario);
@@ -130,12 +136,16 @@ impl Design {
 impl AxisSpec {
     fn axis(self) -> Result<Axis, String> {
         match self {
-            Self { path: Some(path), values: Some(values), name: None, points } if points.is_empty() => match values {
-                Value::String(range) => Axis::parse(&format!("{path}={range}")),
-                Value::Array(values) if !values.is_empty() => Ok(Axis::over(&path, values)),
-                _ => Err("\"values\" must be a list that is not empty, or a range such as \"0%..20%/2%\"".to_owned()),
-            },
-            Self { path: None, values: None, name: Some(name), points } if !points.is_empty() => {
+            Self { path: Some(path), values: Some(values), name: None, points, .. } if points.is_empty() => {
+                match values {
+                    Value::String(range) => Axis::parse(&format!("{path}={range}")),
+                    Value::Array(values) if !values.is_empty() => Ok(Axis::over(&path, values)),
+                    _ => {
+                        Err("\"values\" must be a list that is not empty, or a range such as \"0%..20%/2%\"".to_owned())
+                    }
+                }
+            }
+            Self { path: None, values: None, name: Some(name), points, .. } if !points.is_empty() => {
                 Ok(Axis::new(&name, points.into_iter().map(|point| (point.at, point.set)).collect()))
             }
             _ => Err("an axis is {\"path\", \"values\"}, or {\"name\", \"points\": [{\"at\", \"set\"}]}".to_owned()),

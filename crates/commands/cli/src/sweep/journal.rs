@@ -13,6 +13,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::cell::Cell;
+use super::design::Design;
 use super::results::{Header, Results};
 use super::sample::{Metric, Sample};
 use seedstorm_base::atomic_file::write_atomically;
@@ -169,6 +170,12 @@ fn open_lines<T: DeserializeOwned>(path: &Path) -> io::Result<(File, Vec<T>)> {
         file.set_len(whole as u64)?;
     }
     Ok((file, lines))
+}
+
+/// Returns the design of the sweep that was begun or finished in this directory, if there is one.
+pub(crate) fn stored_design(folder: &Path) -> Option<Design> {
+    let begun = load_header(&folder.join(PROGRESS_DIR).join("sweep.json")).ok().flatten();
+    begun.or_else(|| Some(Results::load(&folder.join(CELLS)).ok()?.header)).map(|header| header.design)
 }
 
 /// Returns the header of the sweep that was started there, if any.

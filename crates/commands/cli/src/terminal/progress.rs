@@ -9,7 +9,6 @@ use indicatif::{ProgressBar, ProgressState, ProgressStyle};
 
 use super::heartbeat::{self, Task};
 use crate::report::terminal::{count, plural, visible};
-use crate::sweep::engine;
 use seedstorm_campaign::campaign::ProgressListener;
 use seedstorm_campaign::shrink;
 
@@ -121,6 +120,20 @@ impl Progress {
         self.bar.set_message(format!("breaking calls: {} of {}", count(done), plural(all, "run")));
     }
 
+    /// Shows that this much of all work is done, and says so in a text.
+    pub(super) fn show_share(&self, done: u64, all: u64, text: String) {
+        self.bar.set_length(all);
+        self.bar.set_position(done);
+        self.bar.set_message(text);
+    }
+
+    /// Creates a bar for [`show_share`](Self::show_share).
+    pub(super) fn with_text() -> Self {
+        let progress = Self::over(Some(1));
+        progress.bar.set_style(style("{bar:30} {msg}{slow}"));
+        progress
+    }
+
     /// Hides the bar while `print` runs.
     pub(crate) fn with_bar_hidden<T>(&self, print: impl FnOnce() -> T) -> T {
         self.bar.suspend(print)
@@ -147,18 +160,6 @@ impl ProgressListener for Progress {
             self.failed.fetch_add(1, Ordering::Relaxed);
             self.show_activity("");
         }
-    }
-}
-
-impl engine::SweepListener for Progress {
-    fn run_finished(&self) {
-        self.bar.inc(1);
-    }
-
-    fn skipped(&self, runs: u64) {
-        // These runs took no time, so they must not affect the estimate of the remaining time.
-        self.bar.inc(runs);
-        self.bar.reset_eta();
     }
 }
 

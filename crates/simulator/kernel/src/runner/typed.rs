@@ -16,7 +16,7 @@ use seedstorm_model::fault::draw::RuledOut;
 use seedstorm_model::fault::{FaultEntry, FaultKind, FaultPlan};
 use seedstorm_model::process::{Damage, Durable, Process};
 use seedstorm_model::property::{Properties, Violation};
-use seedstorm_model::protocol::{ConfigOf, GivenUp, OwnFact, Protocol, ProtocolInfo, WorkloadParams};
+use seedstorm_model::protocol::{ConfigOf, GivenUp, OwnFact, Protocol, ProtocolInfo, Timeout, WorkloadParams};
 use seedstorm_model::workload::{ClientPolicy, Scripted, Workload};
 
 /// A concrete scenario whose settings have the protocol's types, and are valid.
@@ -38,8 +38,13 @@ pub trait TypedScenario {
         options: RunOptions<'_>,
     ) -> Result<RunResult, ScenarioError>;
 
+    /// The [timeouts](Protocol::timeouts) of all nodes.
+    fn timeouts(&self) -> Vec<Timeout> {
+        Vec::new()
+    }
+
     /// Runs a plan up to the violation that it is known to have, and lets the protocol [explain](Protocol::explain)
-    /// it. Returns `None` if the protocol has no explanation, or if `stop` is set meanwhile.
+    /// it. Returns `None` if there is no explanation, or if `stop` is set meanwhile.
     fn explain(
         &self,
         _scenario: &Scenario,
@@ -223,6 +228,14 @@ impl<P: Protocol> TypedScenario for ProtocolSetup<P> {
         run_to_end(self.into_sim(scenario, plan)?, options)
     }
 
+    fn timeouts(&self) -> Vec<Timeout> {
+        let mut all = Vec::new();
+        for config in self.configs.all() {
+            all.append(&mut P::timeouts(config));
+        }
+        all
+    }
+
     fn explain(
         &self,
         scenario: &Scenario,
@@ -232,7 +245,12 @@ impl<P: Protocol> TypedScenario for ProtocolSetup<P> {
     ) -> Option<Explanation> {
         let setup = Self::for_plan(self.settings.info, scenario, plan).ok()?;
         let mut sim = setup.into_sim(scenario, plan.clone()).ok()?;
-        P::explain(&sim.record_until(violation, &|| stop.load(Ordering::Relaxed))?)
+        sim.record_until(violation, &|| stop.load(Ordering::Relaxed))?;
+        let record = sim.run_record(violation)?;
+        match sim.liveness_story() {
+            Some(story) => P::explain_liveness(&record).or(Some(story)),
+            None => P::explain(&record),
+        }
     }
 }
 

@@ -52,6 +52,17 @@ pub(super) struct PhaseState {
     pub(super) facts_before: Vec<u64>,
 }
 
+/// The course of a liveness phase.
+pub(super) struct Recovery<'a> {
+    pub(super) core: &'a NodeSet,
+    pub(super) began: Time,
+    pub(super) converged: Option<Time>,
+    /// When the second half of the phase began, or the core converged if that was later.
+    pub(super) middle: Time,
+    /// The core's leader at that time, with its epoch. The outer `None` means that the core had not converged.
+    pub(super) leader: Option<Option<(NodeId, u64)>>,
+}
+
 impl PhaseState {
     pub(super) fn new(world: &WorldConfig) -> Self {
         let horizon = Time::ZERO + world.run_for;
@@ -137,6 +148,13 @@ impl PhaseState {
     #[inline]
     pub(super) fn is_outside_core(&self, node: NodeId) -> bool {
         self.phase != Phase::Safety && self.core.as_ref().is_some_and(|core| !core.contains(node))
+    }
+
+    /// The liveness phase, if the run has failed in it.
+    pub(super) fn failed_recovery(&self) -> Option<Recovery<'_>> {
+        let core = self.core.as_ref().filter(|_| self.ending == Some(Ending::Liveness))?;
+        let middle = self.middle().max(self.converged.unwrap_or(self.horizon));
+        Some(Recovery { core, began: self.horizon, converged: self.converged, middle, leader: self.leader })
     }
 
     pub(super) fn liveness(&self) -> Liveness {
@@ -412,6 +430,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         }
         let core = self.phase_state.core.clone().unwrap_or_default();
         let evidence = self.diagnose(&core, evidence);
+        if let Some(place) = C::infos().iter().position(|info| info.name == property) {
+            self.property_results.count_evaluation(place);
+        }
         self.property_results.violation = Some(Violation { property: property.to_owned(), at: self.now, evidence });
         self.phase_state.ending = Some(Ending::Liveness);
     }

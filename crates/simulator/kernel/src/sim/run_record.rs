@@ -30,11 +30,7 @@ fn push_bounded<T>(list: &mut Vec<T>, item: T) {
 impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     /// Runs up to a violation that an earlier run of the same plan had. Returns `None` if it is stopped before, or if
     /// a nondeterministic protocol has another violation this time.
-    pub(crate) fn record_until<'a>(
-        &'a mut self,
-        violation: &'a Violation,
-        is_stopped: &dyn Fn() -> bool,
-    ) -> Option<RunRecord<'a, P>> {
+    pub(crate) fn record_until(&mut self, violation: &Violation, is_stopped: &dyn Fn() -> bool) -> Option<()> {
         let nodes = violation.evidence.nodes.iter().copied().collect();
         self.recorder =
             Some(Box::new(RunRecorder { nodes, facts: Vec::new(), events: Vec::new(), messages: Vec::new() }));
@@ -44,9 +40,11 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
                 return None;
             }
         }
-        if self.violation().is_some_and(|found| found != violation) {
-            return None;
-        }
+        self.violation().is_none_or(|found| found == violation).then_some(())
+    }
+
+    /// What [`record_until`](Self::record_until) has recorded.
+    pub(crate) fn run_record<'a>(&'a self, violation: &'a Violation) -> Option<RunRecord<'a, P>> {
         let RunRecorder { facts, events, messages, .. } = self.recorder.as_deref()?;
         let (config, nodes, history) = (self.configs.shared(), self.nodes(), self.history());
         Some(RunRecord { violation, config, nodes, facts, events, messages, history })

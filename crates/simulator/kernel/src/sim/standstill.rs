@@ -2,7 +2,10 @@
 
 use super::Sim;
 use super::kinds::KindCounts;
+use super::phases::Recovery;
 use seedstorm_base::ids::{NodeId, NodeSet};
+use seedstorm_base::time::Time;
+use seedstorm_model::explain::{Explanation, StateTable};
 pub use seedstorm_model::failure::LAST_ERROR;
 use seedstorm_model::process::{NodeStatus, Process};
 use seedstorm_model::property::{ClusterView, Evidence, Properties};
@@ -37,9 +40,30 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     /// Adds what is known about a core that has not converged.
     #[cold]
     pub(super) fn diagnose(&self, core: &NodeSet, evidence: Evidence) -> Evidence {
-        let standstill = Standstill {
+        let errors: Vec<String> = core.iter().filter_map(|node| self.node(node)?.last_error()).take(LISTED).collect();
+        let evidence = self.standstill(core, &|node| self.standing(node)).add_to(evidence);
+        if errors.is_empty() { evidence } else { evidence.text(LAST_ERROR, errors.join("; ")) }
+    }
+
+    /// The story of a run that has ended with a violation of liveness.
+    #[cold]
+    pub(crate) fn liveness_story(&self) -> Option<Explanation> {
+        let recovery = self.phase_state.failed_recovery()?;
+        Some(self.standstill(recovery.core, &|node| self.standing(node)).story(&recovery, self.layout.len(), self.now))
+    }
+
+    fn standing(&self, node: NodeId) -> (Option<NodeStatus>, String) {
+        (self.node(node).map(Process::status), self.condition(node))
+    }
+
+    fn standstill<'a>(
+        &'a self,
+        core: &'a NodeSet,
+        node: &'a dyn Fn(NodeId) -> (Option<NodeStatus>, String),
+    ) -> Standstill<'a> {
+        Standstill {
             core,
-            node: &|node| (self.node(node).map(Process::status), self.condition(node)),
+            node,
             facts: &self.facts.counts,
             facts_before: &self.phase_state.facts_before,
             leader: self.leader_of_core(),
@@ -48,10 +72,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             committed_fact: self.hooks.committed_fact,
             request: self.clients.oldest_request().or_else(|| self.clients.unfinished_finale()),
             waiting: self.properties.waiting(core, ClusterView::new(&self.nodes), &self.property_results),
-        };
-        let errors: Vec<String> = core.iter().filter_map(|node| self.node(node)?.last_error()).take(LISTED).collect();
-        let evidence = standstill.add_to(evidence);
-        if errors.is_empty() { evidence } else { evidence.text(LAST_ERROR, errors.join("; ")) }
+        }
     }
 }
 
@@ -68,6 +89,42 @@ impl Standstill<'_> {
             .text(step, self.first_wrong_step(&facts))
             .text(since, list(facts.iter().map(|(fact, count)| format!("{fact} {count}")), 0))
             .text(nodes, list(described, self.core.len().saturating_sub(LISTED)))
+    }
+
+    fn story(&self, recovery: &Recovery<'_>, nodes: u32, now: Time) -> Explanation {
+        let mut story = Explanation::default();
+        let who = match self.core.len() == nodes as usize {
+            true => "all nodes had to recover".to_owned(),
+            false => format!("{} had to recover without the other nodes", self.core),
+        };
+        story.event(recovery.began, &format!("the faults stopped, and {who}"));
+        recovery.converged.into_iter().for_each(|at| story.event(at, "they had recovered"));
+        let leadership = |leader: Option<(NodeId, u64)>| match leader {
+            Some((node, epoch)) => format!("{node} was {} in epoch {epoch}", self.leader_role.unwrap_or_default()),
+            None => format!("there was no {}", self.leader_role.unwrap_or_default()),
+        };
+        let earlier_leader = recovery.leader.filter(|&leader| leader != self.leader);
+        earlier_leader.into_iter().for_each(|leader| story.event(recovery.middle, &leadership(leader)));
+        let leader = self.leader_role.map_or_else(String::new, |_| format!(", and {}", leadership(self.leader)));
+        story.event(now, &format!("the time for recovery was over{leader}"));
+        let facts: Vec<(&str, u64)> = self.facts_since_heal().collect();
+        story.conclusion(&format!("The first thing that went wrong: {}.", self.first_wrong_step(&facts)));
+        story.set_table(self.table());
+        story
+    }
+
+    fn table(&self) -> StateTable {
+        let mut table = StateTable::new("The nodes that had to recover", &["node", "role", "epoch", "progress"]);
+        for node in self.core.iter().take(LISTED) {
+            let cells = match (self.node)(node) {
+                (Some(NodeStatus { role, epoch, progress }), condition) => {
+                    [if role.is_empty() { condition } else { role.to_owned() }, epoch.to_string(), progress.to_string()]
+                }
+                (None, condition) => [condition, "-".to_owned(), "-".to_owned()],
+            };
+            table.rows.push([node.to_string()].into_iter().chain(cells).collect());
+        }
+        table
     }
 
     fn facts_since_heal(&self) -> impl Iterator<Item = (&str, u64)> {

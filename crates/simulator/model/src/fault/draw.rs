@@ -96,8 +96,12 @@ pub fn draw_after(boot: Option<SharedBoot>, seeds: Seeds, faults: &Faults, conte
     plan.timeline =
         faults.timeline.iter().map(|entry| targets.bind(entry.clone(), entry_rng_key(seed, &entry.id))).collect();
     let swarm = faults.swarm.then(|| Swarm::new(seed, context));
-    let specs = swarm.map_or_else(|| faults.kind_specs(), |swarm| swarm.subset(faults.kind_specs()));
-    for spec in &specs {
+    let (mut specs, mut stated) = (faults.kind_specs(), Vec::new());
+    if let Some(swarm) = swarm {
+        (stated, specs) = specs.into_iter().partition(|spec| !faults.swarms(spec.kind.name()));
+        specs = swarm.subset(specs);
+    }
+    for (spec, swarm) in specs.iter().map(|spec| (spec, swarm)).chain(stated.iter().map(|spec| (spec, None))) {
         let generator = EntryGenerator { seed, start, context, targets: &targets, spec, swarm, strikes_early: false };
         let before = plan.timeline.len();
         generator.draw_entries(&mut plan.timeline);

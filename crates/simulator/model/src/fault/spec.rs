@@ -37,6 +37,10 @@ pub struct Faults {
     /// faults target the leader, nodes restart immediately, and crashes and pauses interrupt an event.
     #[serde(skip_serializing_if = "is_false")]
     pub swarm: bool,
+    /// What a swarm leaves as it is stated: kinds of fault such as `"crash"`, `"network.loss"` and
+    /// `"network.duplicate"`. `--vary` and `--set` list here what they change.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub swarm_except: Vec<String>,
     /// Injects each configured kind of fault in the first half of every run, however short the run is. A run in which a
     /// kind has no effect gets a warning, and a gate in which a kind never has an effect is vacuous.
     #[serde(skip_serializing_if = "is_false")]

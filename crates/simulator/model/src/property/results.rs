@@ -113,6 +113,11 @@ impl PropertyResults {
         &self.unknown
     }
 
+    /// Counts an evaluation of the `n`-th property whose result is stored elsewhere.
+    pub fn count_evaluation(&mut self, n: usize) {
+        self.evaluations[n] += 1;
+    }
+
     /// Records an evaluation of the `n`-th property.
     #[inline(always)]
     pub fn record(&mut self, n: usize, name: &'static str, evaluation: Evaluation) {

@@ -7,7 +7,7 @@ use super::session::MAX_NODES;
 use crate::raft::{RaftConfig, RaftParams};
 use seedstorm_base::time::Span;
 use seedstorm_model::process::ClusterLayout;
-use seedstorm_model::protocol::{GivenUp, InjectedBug, ParamError, Setup};
+use seedstorm_model::protocol::{GivenUp, InjectedBug, ParamError, Setup, Timeout};
 
 /// Settings of the service, and of the nodes that use it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -87,6 +87,12 @@ impl CoordinationConfig {
     pub(crate) fn doubts_of_servers(&self, section: &str, hop: Span) -> impl Iterator<Item = ParamError> {
         let doubts = self.service.doubts(hop).into_iter();
         doubts.map(move |doubt| ParamError { field: format!("{section}.{}", doubt.field), ..doubt })
+    }
+
+    /// The election timeout of the servers, which has this path, and the `timeout` of the nodes that use them.
+    pub(crate) fn timeouts(&self, field: &'static str, of_users: Option<Span>) -> Vec<Timeout> {
+        let of_users = of_users.map(|value| Timeout::round_trip("timeout", value));
+        self.service.timeout(field).into_iter().chain(of_users).collect()
     }
 
     pub(super) fn doubts(&self, hop: Span) -> Vec<ParamError> {

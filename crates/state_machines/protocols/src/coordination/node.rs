@@ -21,7 +21,7 @@ use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::Span;
 use seedstorm_kv::lookup::Lookup;
 use seedstorm_model::process::{Embed, Io, Names, NodeStatus, Process, Shared, WriteId, WriteOf};
-use seedstorm_model::protocol::{BugInfo, Bugs, GivenUp, HealedTiming, ParamError, Protocol, Setup};
+use seedstorm_model::protocol::{BugInfo, Bugs, GivenUp, HealedTiming, ParamError, Protocol, Setup, Timeout};
 
 /// A node.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -351,6 +351,10 @@ impl Protocol for Coordination {
 
     fn doubts(config: &CoordinationConfig, hop: Span) -> Vec<ParamError> {
         config.doubts(hop)
+    }
+
+    fn timeouts(config: &CoordinationConfig) -> Vec<Timeout> {
+        config.timeouts("service.election_timeout", None)
     }
 
     fn gives_up(config: &CoordinationConfig) -> Vec<GivenUp> {

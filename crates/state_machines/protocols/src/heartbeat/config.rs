@@ -10,7 +10,7 @@ use super::rounds::RoundSchedule;
 use super::swim::{SwimBug, SwimParams};
 use super::topology::{Topology, WatchGraph};
 use seedstorm_model::process::{NodeId, Span};
-use seedstorm_model::protocol::{HealedTiming, InjectedBug, ParamError, Setup};
+use seedstorm_model::protocol::{HealedTiming, InjectedBug, Needed, ParamError, Setup, Timeout};
 
 /// Settings, under `params` in a scenario.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -243,6 +243,20 @@ impl HeartbeatConfig {
             DetectorConfig::Phi(accrual) => Some(accrual.detection(delay)),
             DetectorConfig::Swim(params) => params.detection(self.watch_graph.nodes(), delay),
         }
+    }
+
+    /// The time within which a message must arrive, so that its sender is not suspected. Detectors that learn the
+    /// delays of their network have none.
+    pub(super) fn timeout(&self) -> Option<Timeout> {
+        const ACCURACY: &[&str] =
+            &["strong_accuracy", "weak_accuracy", "eventual_strong_accuracy", "eventual_weak_accuracy"];
+        let (field, value, hops) = match &self.detector_config {
+            DetectorConfig::Active(pings) => ("detector.active.timeout", pings.shift, 2),
+            DetectorConfig::Passive(heartbeats) => ("detector.passive.shift", heartbeats.shift, 1),
+            DetectorConfig::Hybrid(channels) => ("detector.hybrid.shift", channels.heartbeats.shift, 1),
+            DetectorConfig::Estimated(_) | DetectorConfig::Phi(_) | DetectorConfig::Swim(_) => return None,
+        };
+        Some(Timeout { field, value, idle: Span::ZERO, hops, syncs: 0, needed: Needed::ForChecks(ACCURACY) })
     }
 
     /// How long a healed core must stay converged before it counts: until every watched node has been checked again.

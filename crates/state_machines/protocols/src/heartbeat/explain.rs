@@ -6,7 +6,7 @@ use crate::narration::{EMPTY, add_crash, add_drops, add_pause, cluster_rows, con
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_model::explain::{Delivery, Explanation, RunRecord, StateTable, short_time};
-use seedstorm_model::property::WorldEvent;
+use seedstorm_model::property::{Phase, WorldEvent};
 
 type Run<'a> = RunRecord<'a, Heartbeat>;
 
@@ -31,6 +31,65 @@ pub(super) fn explain(run: &Run<'_>) -> Explanation {
     };
     conclude(out, run, conclusion);
     explanation
+}
+
+/// Explains why the nodes did not come to suspect exactly those that are down.
+pub(super) fn liveness(run: &Run<'_>) -> Explanation {
+    let mut explanation = Explanation::default();
+    let out = &mut explanation;
+    let healed = run.events.iter().find(|(_, event)| *event == WorldEvent::Phase(Phase::Liveness));
+    let healed = healed.map_or(Time::ZERO, |&(at, _)| at);
+    out.event(healed, "the faults stopped");
+    let conclusion = wrong_pair(run, healed).map(|pair| wrong_view(run, pair, out));
+    let missing = || Some(format!("The nodes did not agree on who is up: {}.", run.evidence("missing")?));
+    conclude(out, run, conclusion.or_else(missing));
+    out.set_table(who_suspects_whom(run));
+    explanation
+}
+
+fn suspects(run: &Run<'_>, Pair { monitor, peer }: Pair) -> bool {
+    run.nodes.get(monitor).is_some_and(|view| view.state.suspects(&run.config.watch_graph, monitor, peer))
+}
+
+/// A node that had to recover and is wrong about a peer, or else one that has been wrong since the faults stopped.
+fn wrong_pair(run: &Run<'_>, healed: Time) -> Option<Pair> {
+    let core: NodeSet = run.violation.evidence.nodes.iter().copied().collect();
+    let is_about_crashes = run.violation.property.ends_with("completeness");
+    let peers = (0..run.nodes.count()).map(NodeId).filter(|&peer| core.contains(peer) != is_about_crashes);
+    let mut pairs =
+        peers.flat_map(|peer| run.config.watch_graph.watchers(peer).map(move |monitor| Pair { monitor, peer }));
+    let wrong_now = pairs.find(|&pair| core.contains(pair.monitor) && suspects(run, pair) == core.contains(pair.peer));
+    wrong_now.or_else(|| {
+        run.facts.iter().rev().take_while(|(at, _)| at.now >= healed).find_map(|(at, fact)| match *fact {
+            Fact::Suspected(peer) if core.contains(peer) => Some(Pair { monitor: at.node, peer }),
+            _ => None,
+        })
+    })
+}
+
+fn wrong_view(run: &Run<'_>, pair: Pair, out: &mut Explanation) -> String {
+    let Pair { monitor, peer } = pair;
+    add_crash(out, run.events, &[peer], Time::ZERO);
+    let suspicion = run.facts.iter().rfind(|(at, fact)| at.node == monitor && *fact == Fact::Suspected(peer));
+    suspicion.into_iter().for_each(|(at, _)| out.event(at.now, &format!("{monitor} suspected {peer}")));
+    add_last_heard(run, pair, out);
+    let (now, (state, since)) = (short_time(run.violation.at), condition(run, peer));
+    let since = if since == Time::ZERO { "from the start".to_owned() } else { format!("since {}", short_time(since)) };
+    match (suspects(run, pair), run.nodes.get(peer).is_some()) {
+        (true, _) => format!("At {now}, {monitor} still suspected {peer}, which had been {state} {since}."),
+        (false, false) => format!("At {now}, {monitor} still trusted {peer}, which had been {state} {since}."),
+        (false, true) => format!("That suspicion was wrong: {peer} had been {state} {since}."),
+    }
+}
+
+fn who_suspects_whom(run: &Run<'_>) -> StateTable {
+    let mut table = StateTable::new("Who suspects whom", &["node", "state", "suspects"]);
+    for monitor in cluster_rows(run) {
+        let peers = (0..run.nodes.count()).map(NodeId).filter(|&peer| suspects(run, Pair { monitor, peer }));
+        let suspected = run.nodes.get(monitor).map_or(EMPTY.to_owned(), |_| list(&peers.collect::<Vec<NodeId>>()));
+        table.rows.push(vec![monitor.to_string(), condition(run, monitor).0.to_owned(), suspected]);
+    }
+    table
 }
 
 fn pair_of(run: &Run<'_>) -> Option<Pair> {

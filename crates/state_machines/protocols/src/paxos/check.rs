@@ -3,6 +3,7 @@
 use super::{Acceptor, Ballot, Fact, Paxos, PaxosConfig, Proposal, Value};
 use seedstorm_base::vec_map::{VecMap, VecSet};
 use seedstorm_model::process::Voters;
+use seedstorm_model::property::measure::{Measure, Reading, Waits};
 use seedstorm_model::property::{
     ClusterLayout, ClusterView, Convergence, Evaluation, EventContext, Evidence, NodeId, NodeSet, NodeView, Property,
     Time, WorldEvent,
@@ -211,19 +212,27 @@ impl Property<Paxos> for Nontriviality {
 /// **Agreement**: no two nodes ever learn different values, nor does one node before and after a restart. Eventually
 /// the whole healed core knows the value, if one of its nodes has accepted any.
 #[derive(Clone, Debug, Hash)]
-pub struct Agreement(Option<(NodeId, Value)>);
+pub struct Agreement {
+    /// The first node that learned a value, with that value and the time.
+    first: Option<(NodeId, Value, Time)>,
+    /// When the first ballot began, or zero. In a model whose clocks stand still, it then adds no states.
+    began: Time,
+}
 
 impl Property<Paxos> for Agreement {
     const NAME: &'static str = "agreement";
     const ABOUT: &'static str = "all nodes learn the same value, and every node that must recover eventually learns it";
 
     fn new(_config: &PaxosConfig, _layout: &ClusterLayout) -> Self {
-        Self(None)
+        Self { first: None, began: Time::ZERO }
     }
 
     fn on_fact(&mut self, at: EventContext, fact: &Fact) -> Evaluation {
+        if matches!(fact, Fact::Prepared(_)) && self.began == Time::ZERO {
+            self.began = at.now;
+        }
         let Fact::Learned(value) = *fact else { return Evaluation::Skip };
-        let (first, before) = *self.0.get_or_insert((at.node, value));
+        let (first, before, _) = *self.first.get_or_insert((at.node, value, at.now));
         if value == before {
             return Evaluation::Held;
         }
@@ -236,5 +245,15 @@ impl Property<Paxos> for Agreement {
         let is_undecided = |&node: &NodeId| nodes.get(node).is_none_or(|view| view.state.chosen().is_none());
         let undecided = core.iter().find(is_undecided).filter(|_| is_begun);
         undecided.map_or(Convergence::Done, |node| Convergence::Waiting(format!("{node} does not know the decision")))
+    }
+
+    fn measurements(&self, now: Time) -> Vec<Measure> {
+        let mut waits = Waits::default();
+        match self.first {
+            Some((.., learned)) => waits.ended.push(learned.since(self.began)),
+            None => waits.open.extend((self.began > Time::ZERO).then(|| now.since(self.began))),
+        }
+        let about = "the time from the first ballot until a node has learned the chosen value";
+        vec![Measure::new("decision_time", about, Reading::Waits(waits))]
     }
 }

@@ -8,11 +8,11 @@ use super::bugs::Bug;
 use super::lease;
 use super::membership::Membership;
 use crate::priority::Ranks;
-use crate::settings::{check_nodes, check_sizes, check_times, ruled_out, too_short};
+use crate::settings::{check_nodes, check_sizes, check_times, election_timeout, ruled_out, too_short};
 use crate::sync_policy::SyncPolicy;
 use seedstorm_base::ids::NodeSet;
 use seedstorm_base::time::Span;
-use seedstorm_model::protocol::{InjectedBug, ParamError, Setup};
+use seedstorm_model::protocol::{InjectedBug, ParamError, Setup, Timeout};
 
 /// How a leader confirms, before it serves a read, that no other leader has replaced it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -200,6 +200,11 @@ impl RaftConfig {
             .into_iter()
             .chain(idle)
             .collect()
+    }
+
+    /// The election timeout, which has this path under `params`. A single node waits for no other.
+    pub(crate) fn timeout(&self, field: &'static str) -> Option<Timeout> {
+        (self.nodes > 1).then(|| election_timeout(field, self.params.election_timeout, self.params.heartbeat))
     }
 
     /// See [`Protocol::ruled_out`](seedstorm_model::protocol::Protocol::ruled_out).

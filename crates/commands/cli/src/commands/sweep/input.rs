@@ -2,8 +2,11 @@
 
 use std::sync::atomic::Ordering;
 
+use serde_json::Value;
+
 use super::Args;
-use crate::sweep::journal::CELLS;
+use crate::sweep::axis::Axis;
+use crate::sweep::journal::{CELLS, stored_design};
 use crate::sweep::{Design, Header, Results, SweepOverrides};
 use crate::terminal::console::Console;
 use crate::terminal::error::CliError;
@@ -15,6 +18,7 @@ use seedstorm_base::rng::Seed;
 use seedstorm_campaign::application_grid::{is_application, with_variables_of};
 use seedstorm_campaign::campaign::Job;
 use seedstorm_campaign::runner::Runner;
+use seedstorm_campaign::shipped;
 use seedstorm_kernel::activity;
 use seedstorm_kernel::scenario::ScenarioError;
 
@@ -34,26 +38,66 @@ impl Args {
     pub(super) fn design(&self, runners: &[&dyn Runner], console: &Console) -> Result<Design, CliError> {
         if self.file.is_none() && self.suite.names_nothing() {
             return Err(CliError::input(
-                "there is nothing to sweep; give a FILE, such as sweeps/failover, or a command after `--`",
+                "there is nothing to sweep; give a FILE, such as raft or sweeps/protocols, or a command after `--`",
             ));
         }
-        let first: Vec<_> = self.vary.iter().map(|axis| &axis.points[0].set).collect();
+        let axes = self.axes();
+        let first: Vec<_> = axes.iter().map(|axis| &axis.points[0].set).collect();
         let mut design = with_variables_of(&first, || self.load(&|note| console.print_note(note)))?;
         if is_application(&design.scenario) {
             self.complete_application(&mut design, runners, console)?;
+        } else {
+            self.settings.check(&design.scenario, runners)?;
         }
-        if design.vary.is_empty() {
+        if self.varies_nothing(&design) && !design.is_one_at_a_time() {
             design.check(runners)?;
-            let file = self.file.as_ref().map_or_else(String::new, |file| format!("{}: ", file.display()));
-            let advice = "give a setting and its values, such as --vary network.loss=0%..20%/2%";
-            return Err(CliError::input(format!("{file}nothing varies; {advice}")));
+            // All four faults would take hours.
+            if Job::new(runners, design.scenario(0)?)?.is_expensive() {
+                let file = self.file.as_ref().map_or_else(String::new, |file| format!("{}: ", file.display()));
+                let advice = "give a fault or a setting and its values, such as --vary crashes=0..30";
+                return Err(CliError::input(format!("{file}nothing varies; {advice}")));
+            }
+            design.vary_faults_in_turn()?;
         }
+        self.keep_stored_scenario(&mut design, console);
         Ok(design.with_probabilities(runners))
+    }
+
+    /// The axes of the command line. Each `--set` is one with a single point.
+    fn axes(&self) -> Vec<Axis> {
+        let constants = self.settings.set.iter().map(|it| Axis::over(&it.name, vec![it.value.clone()]));
+        constants.chain(self.vary.iter().cloned()).collect()
+    }
+
+    fn varies_nothing(&self, design: &Design) -> bool {
+        design.vary.len() == self.settings.set.len()
+    }
+
+    /// Earlier versions took the name of a protocol for its bug hunt, and let a swarm scale the varied settings. Their
+    /// results can be compared or completed only with the scenario that they were measured with.
+    fn keep_stored_scenario(&self, design: &mut Design, console: &Console) {
+        let (place, stored) = match &self.baseline {
+            Some(file) => (file.clone(), Results::load(file).ok().map(|results| results.header.design)),
+            None => (self.folder(design), stored_design(&self.folder(design)).filter(|_| !self.force)),
+        };
+        let Some(Design { scenario: stored, .. }) = stored.filter(|it| it.scenario != design.scenario) else { return };
+        let mut scaled = design.scenario.clone();
+        scaled.get_mut("faults").and_then(Value::as_object_mut).and_then(|faults| faults.remove("swarm_except"));
+        let protocol = self.file.as_deref().and_then(shipped::protocol);
+        let is_hunt = protocol.is_some_and(|protocol| stored["protocol"] == protocol) && stored["bug"] == scaled["bug"];
+        if is_hunt || stored == scaled {
+            let what = if is_hunt { "which is not the calm cluster" } else { "whose swarm scales the varied settings" };
+            console.print_note(&format!(
+                "{}: the scenario of these results is used, {what}; to measure anew, use --force without --baseline",
+                place.display()
+            ));
+            design.scenario = stored;
+        }
     }
 
     fn load(&self, note: &dyn Fn(&str)) -> Result<Design, Vec<ScenarioError>> {
         let overrides = SweepOverrides {
-            vary: self.vary.clone(),
+            vary: self.axes(),
             seeds: self.seeds,
             from: self.from,
             precision: self.precision.clone(),
@@ -76,7 +120,7 @@ impl Args {
         runners: &[&dyn Runner],
         console: &Console,
     ) -> Result<(), CliError> {
-        let saved = self.baseline.clone().or((!self.force).then(|| self.folder().join(CELLS)));
+        let saved = self.baseline.clone().or((!self.force).then(|| self.folder(design).join(CELLS)));
         let earlier = saved.as_ref().and_then(|file| Results::load(file).ok()).map(|it| it.header.design);
         if let Some((file, earlier)) = saved.zip(earlier.as_ref())
             && earlier.application.is_none()
@@ -93,10 +137,15 @@ impl Args {
             return Ok(());
         }
         design.measure_traffic(&|| self.load(&|_| ()).map(|it| it.scenario).map_err(|mut all| all.swap_remove(0)))?;
+        if self.varies_nothing(design) {
+            design.vary_one_at_a_time();
+        }
         if design.application.as_ref().is_some_and(|grid| grid.keeps_faults(&design.scenario)) {
             console.print_note("every cell also has the faults that the file states");
         }
-        match earlier.filter(Design::is_one_at_a_time) {
+        match earlier.filter(|it| {
+            it.is_one_at_a_time() && it.vary.iter().take_while(|axis| axis.points.len() == 1).eq(&design.vary)
+        }) {
             _ if !design.is_one_at_a_time() => {}
             // The grid stays comparable if the application has gained a dependency.
             Some(earlier) => design.vary = earlier.vary,
@@ -143,7 +192,7 @@ impl Args {
             .for_each(|target| option("--precision", format!("{}={}", target.metric, String::from(target.width))));
         self.metrics.iter().for_each(|metric| option("--metric", metric.clone()));
         self.bug.iter().for_each(|bug| option("--bug", bug.clone()));
-        let mut parts = vec![words.join(" ") + &self.suite.only.suffix()];
+        let mut parts = vec![words.join(" ") + &self.settings.suffix() + &self.suite.only.suffix()];
         if self.suite.is_given() {
             parts.extend(
                 self.suite.words(&json::from_value(&design.scenario["params"]["compose"]["suite"]).unwrap_or_default()),

@@ -90,7 +90,8 @@ fn add_missing_pairs(out: &mut TextReport, scenarios: &[ScenarioResults]) {
     }
 }
 
-/// What follows a verdict if checks had no result, if violations were only counted, or if all runs have a warning.
+/// What follows a verdict if checks had no result, if violations were only counted, if all runs have a warning, or if
+/// a timeout is too short for the network.
 pub(super) fn undecided(scenarios: &[ScenarioResults]) -> String {
     let unknown = sums(scenarios.iter().flat_map(|scenario| &scenario.tally.unknown));
     let sentence = |(name, times)| format!("; but {name} had no verdict {}", plural(times, "time"));
@@ -103,9 +104,13 @@ pub(super) fn undecided(scenarios: &[ScenarioResults]) -> String {
     let is_everywhere = |(warning, scenario): &(&RunWarning, &ScenarioResults)| warning.runs == scenario.tally.runs;
     let everywhere = warnings.filter(is_everywhere).filter_map(|(warning, _)| warning.text.split(':').next());
     let everywhere: BTreeSet<String> = everywhere.map(|warning| format!("; in every run, {warning}")).collect();
+    let findings = scenarios.iter().flat_map(|scenario| &scenario.tally.findings);
+    let tight = findings.filter_map(|finding| finding.kept.as_ref()?.tight_timeout.as_ref());
+    let tight: BTreeSet<String> = tight.map(|tight| format!("; {}", tight.summary())).collect();
     unknown
         .into_iter()
         .map(sentence)
+        .chain(tight)
         .chain(counted)
         .chain(everywhere.into_iter().filter(|_| scenarios.len() == 1))
         .collect()

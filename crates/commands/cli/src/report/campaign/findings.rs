@@ -22,6 +22,10 @@ const ADVICE_ON_INJECTED: &str = "These tests failed with an error that a fault 
 /// How many failing seeds are listed without `--verbose`.
 const MOST_SEEDS: usize = 8;
 
+/// The lines of a screen of 24 that are left beside the headline of a finding, a replay command of two lines, and the
+/// verdict of the gate.
+const STORY_LINES: usize = 18;
+
 /// Whether these are the findings of programs or services, each of which begins with its answer.
 pub(super) fn has_answers(scenario: &ScenarioResults) -> bool {
     scenario.tally.findings.iter().any(|finding| scenario.protocol == PROTOCOL || finding.answer().is_some())
@@ -39,9 +43,11 @@ pub(super) fn add_findings(out: &mut TextReport, scenario: &ScenarioResults, is_
         add_headline(out, finding, scenario);
         if has_answers(scenario) {
             add_answered_finding(out, finding, scenario, is_verbose);
-        } else {
+        } else if is_verbose {
             add_finding(out, finding, scenario);
             finding.kept.iter().for_each(|artifacts| add_artifacts(out, artifacts));
+        } else {
+            add_story(out, finding, scenario);
         }
     }
 }
@@ -96,9 +102,39 @@ fn add_answered_finding(out: &mut TextReport, finding: &Finding, scenario: &Scen
     finding.kept.iter().filter(|kept| kept.diagnosis.is_none()).for_each(|kept| out.raw_lines(&kept.story));
 }
 
+/// Adds what follows the headline of a state machine's finding. It is all about the shortest failing run.
+fn add_story(out: &mut TextReport, finding: &Finding, scenario: &ScenarioResults) {
+    let (run, kept) = (&finding.cheapest, finding.kept.as_ref());
+    let mut head = TextReport::new(out.format());
+    head.row("", &clipped(&format!("{}: {}", run.name(), run.evidence.kind), 200));
+    for (label, file) in kept.into_iter().flat_map(|kept| [("report", &kept.report), ("shrunk", &kept.shrunk)]) {
+        file.iter().for_each(|file| head.row_to_copy(label, file));
+    }
+    add_tight_timeout(&mut head, finding);
+    out.append(&head);
+    match finding.explanation() {
+        Some(story) => explanation::add_within(out, story, STORY_LINES.saturating_sub(head.height())),
+        None => {
+            let evidence = with_names(&run.evidence, &NodeNames(scenario.node_names.clone()));
+            out.row("at", &run.at.to_string());
+            for (name, value) in evidence.values.iter().take(STORY_LINES / 3) {
+                out.row("", &clipped(&format!("{name} {value}"), 2 * out.room()));
+            }
+        }
+    }
+    kept.into_iter().for_each(|kept| out.row_to_copy(REPLAY_IT, &kept.replay));
+}
+
+fn add_tight_timeout(out: &mut TextReport, finding: &Finding) {
+    if let Some(tight) = finding.kept.as_ref().and_then(|kept| kept.tight_timeout.as_ref()) {
+        out.row_in(TextStyle::Warning, "likely cause", &tight.to_string());
+    }
+}
+
 fn add_finding(out: &mut TextReport, finding: &Finding, scenario: &ScenarioResults) {
     let names = NodeNames(scenario.node_names.clone());
     out.row("", &finding.shape.kind);
+    add_tight_timeout(out, finding);
     let (first, cheapest) = (&finding.first, &finding.cheapest);
     if let Some(explanation) = finding.explanation() {
         out.row("", &format!("this is what happened with {}:", cheapest.name()));

@@ -19,10 +19,10 @@ pub fn scenario_details(scenario: &ScenarioResults, format: TextFormat) -> Strin
     details(scenario, true, format)
 }
 
-/// What is said in place of the tables that follow a failure of programs or services.
+/// What is said in place of the tables that a failure hides.
 pub(super) const MORE: &str = "--verbose shows all details, and tables of faults and checks";
 
-/// As [`scenario_details`]. After a failure of programs or services, the tables need `is_verbose`.
+/// As [`scenario_details`]. After a failure, the tables need `is_verbose`.
 pub(crate) fn details(scenario: &ScenarioResults, is_verbose: bool, format: TextFormat) -> String {
     if let Some(tests) = &scenario.tally.suite {
         return suite::details(scenario, tests, is_verbose, format);
@@ -38,7 +38,8 @@ pub(crate) fn details(scenario: &ScenarioResults, is_verbose: bool, format: Text
         out.raw("");
     }
     add_runs(&mut out, scenario);
-    if is_verbose || !begins_with_findings {
+    let has_tables = is_verbose || scenario.tally.findings.is_empty();
+    if has_tables {
         ledger::add_faults(&mut out, scenario.tally.ledger.used());
         ledger::add_points(&mut out, &scenario.tally.points);
         add_operations(&mut out, scenario);
@@ -46,12 +47,15 @@ pub(crate) fn details(scenario: &ScenarioResults, is_verbose: bool, format: Text
     }
     add_determinism(&mut out, scenario);
     scenario.missing.iter().for_each(|missing| out.row_in(TextStyle::Warning, "vacuous", &missing.to_string()));
-    scenario.too_few.iter().for_each(|few| out.row_in(TextStyle::Aside, "too few seeds", &few.to_string()));
+    for few in scenario.too_few.iter().filter(|_| has_tables || begins_with_findings) {
+        out.row_in(TextStyle::Aside, "too few seeds", &few.to_string());
+    }
     caveats::add_notes(&mut out, from_ref(scenario));
+    if !has_tables {
+        out.row_in(TextStyle::Aside, "more", MORE);
+    }
     if !begins_with_findings {
         add_findings(&mut out, scenario, is_verbose);
-    } else if !is_verbose {
-        out.row_in(TextStyle::Aside, "more", MORE);
     }
     let (style, line) = scenario_verdict(scenario);
     out.raw("");
@@ -62,7 +66,7 @@ pub(crate) fn details(scenario: &ScenarioResults, is_verbose: bool, format: Text
 /// Formats only the problems of a scenario: nondeterminism, coverage gaps and findings.
 #[must_use]
 pub fn scenario_summary(scenario: &ScenarioResults, format: TextFormat) -> String {
-    summary(scenario, false, format)
+    summary(scenario, !has_answers(scenario), format)
 }
 
 /// As [`scenario_summary`]. With `is_verbose`, the findings of programs or services have their whole stories.
@@ -126,7 +130,9 @@ pub fn campaign_table(results: &Results, format: TextFormat) -> String {
     }
     let findings = results.scenarios.iter().flat_map(|scenario| &scenario.tally.findings);
     let saved = findings.filter_map(|finding| finding.kept.as_ref()?.reproducer.rsplit_once('/'));
-    if let Some((folder, _)) = saved.min().filter(|_| !results.scenarios.iter().any(calls::has_attempts)) {
+    // The story of a single state machine has just named its files.
+    let is_named = has_verdict && !has_answers(&results.scenarios[0]) && results.scenarios[0].explored.is_none();
+    if let Some((folder, _)) = saved.min().filter(|_| !is_named && !results.scenarios.iter().any(calls::has_attempts)) {
         out.row_to_copy("saved in", &format!("{folder}/"));
     }
     out.into_text()
@@ -176,7 +182,8 @@ fn status_text(kind: FailureKind) -> &'static str {
 
 pub(super) fn scenario_title(scenario: &ScenarioResults) -> String {
     let bug = scenario.bug.as_ref().map_or_else(String::new, |bug| format!(", with injected bug {bug}"));
-    format!("{} ({}{bug})", scenario.file, scenario.protocol)
+    let set = if scenario.set.is_empty() { String::new() } else { format!(", with {}", scenario.set.join(" ")) };
+    format!("{} ({}{bug}{set})", scenario.file, scenario.protocol)
 }
 
 /// The directory that contains all of them, with a slash at its end; empty if there is none.

@@ -2,10 +2,11 @@
 
 use super::setup::{RunSetup, layout_text};
 use super::summary;
-use crate::report::terminal::{TextFormat, TextReport, TextStyle, clipped, count};
+use crate::report::terminal::{TextFormat, TextReport, TextStyle, clipped, count, plural, short_duration};
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_kernel::sim::Outcome;
 use seedstorm_model::orchestrator::AssertionKind;
+use seedstorm_model::property::measure::{Measure, Reading, summary_of_times};
 
 /// What ran, which faults it met, what its clients saw, and what was checked.
 pub(crate) fn text(run: &RunSetup<'_>, outcome: &Outcome, format: TextFormat) -> String {
@@ -20,6 +21,7 @@ pub(crate) fn text(run: &RunSetup<'_>, outcome: &Outcome, format: TextFormat) ->
     if outcome.violation.is_none() {
         summary::add_messages(&mut out, &outcome.counters);
         summary::add_figures(&mut out, outcome);
+        add_detection(&mut out, outcome);
         add_invariants(&mut out, outcome);
     }
     crate::report::assertions::add_results(&mut out, &outcome.assertions);
@@ -54,6 +56,25 @@ fn add_faults(out: &mut TextReport, scenario: &Scenario, outcome: &Outcome) {
     out.row("faults", &if faults.is_empty() { "none".to_owned() } else { faults.join(", ") });
     if scenario.params.contains_key("stepping") {
         out.row("steps", "the test is frozen between its requests, which leaves gaps in time");
+    }
+}
+
+/// Adds what a failure detector is judged by.
+fn add_detection(out: &mut TextReport, outcome: &Outcome) {
+    for Measure { name, reading, .. } in &outcome.measures {
+        match (*name, reading) {
+            ("detection_time", Reading::Times(times)) => {
+                let text = summary_of_times(times).map(|of| {
+                    let [median, most] = [of.p50, of.max].map(short_duration);
+                    format!("{} of crashes, after {median} (median) and at most {most}", plural(of.count, "detection"))
+                });
+                out.row("detection", text.as_deref().unwrap_or("no crash was detected"));
+            }
+            ("mistakes", &Reading::Rate { count, .. }) => {
+                out.row("mistakes", &format!("{} before the first crash", plural(count, "wrong suspicion")));
+            }
+            _ => {}
+        }
     }
 }
 

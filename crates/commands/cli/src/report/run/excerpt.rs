@@ -57,7 +57,7 @@ pub(crate) fn short_text(
     lines.truncate(EVENTS_ON_A_SCREEN);
     lines.sort_by_key(|line| line.line);
     let summary = format!(
-        "{} of {} selected events; --verbose shows all, and --trace the whole run",
+        "{} of {} selected events; --verbose shows all, and --trace - the whole run",
         lines.len(),
         excerpt.lines.len()
     );

@@ -2,7 +2,7 @@
 
 use crate::report::html::Escaped;
 use crate::report::terminal::{Table, TextReport, TextStyle, clipped};
-use seedstorm_model::explain::{Explanation, StateTable};
+use seedstorm_model::explain::{Explanation, Sentence, StateTable};
 
 /// The styles of [`html`].
 pub(in crate::report) const STYLE: &str = include_str!("explanation.css");
@@ -18,21 +18,48 @@ fn cells<'a>(table: &StateTable, row: &'a [String]) -> impl Iterator<Item = &'a 
 
 /// Adds the sentences and the table, between empty lines.
 pub(in crate::report) fn add_text(out: &mut TextReport, explanation: &Explanation) {
-    out.raw("");
-    for sentence in explanation.sentences() {
+    add_parts(out, explanation.sentences(), explanation.table(), true);
+}
+
+/// As [`add_text`], in at most this many lines if that is possible. It first leaves out the empty lines, then the
+/// table, and then the earliest sentences.
+pub(in crate::report) fn add_within(out: &mut TextReport, explanation: &Explanation, lines: usize) {
+    let (sentences, table, format) = (explanation.sentences(), explanation.table(), out.format());
+    let latest = (0..sentences.len()).map(|first| (&sentences[first..], None, false));
+    let forms = [(sentences, table, true), (sentences, table, false)].into_iter().chain(latest);
+    let mut text = String::new();
+    for (sentences, table, has_gaps) in forms {
+        let mut form = TextReport::new(format);
+        add_parts(&mut form, sentences, table, has_gaps);
+        text = form.into_text();
+        if text.lines().count() <= lines {
+            break;
+        }
+    }
+    text.lines().for_each(|line| out.raw(line));
+}
+
+fn add_parts(out: &mut TextReport, sentences: &[Sentence], table: Option<&StateTable>, has_gaps: bool) {
+    let gap = |out: &mut TextReport| {
+        if has_gaps {
+            out.raw("");
+        }
+    };
+    gap(out);
+    for sentence in sentences {
         out.paragraph(TextStyle::Plain, &clipped(&sentence.text, LONGEST_SENTENCE));
     }
-    if let Some(state) = explanation.table() {
+    if let Some(state) = table {
         let columns: Vec<String> = state.columns.iter().map(|name| format!("<{name}")).collect();
         let mut table = Table::new(&columns);
         for row in &state.rows {
             table.row(TextStyle::Plain, cells(state, row).map(|cell| clipped(cell, LONGEST_CELL)).collect());
         }
-        out.raw("");
+        gap(out);
         out.paragraph(TextStyle::Aside, &state.title);
         out.indented_in_parts(&table);
     }
-    out.raw("");
+    gap(out);
 }
 
 /// Returns the sentences and the table as a section of a page.
@@ -77,6 +104,21 @@ mod tests {
             assert!(!html(&explanation).contains("<script>"));
             assert_eq!(html(&explanation).matches("<td>").count(), 2 * columns.len());
         }
+    }
+
+    #[test]
+    fn a_story_that_is_too_long_keeps_its_end() {
+        let mut explanation = Explanation::default();
+        ["First.", "Then.", "Last."].into_iter().for_each(|sentence| explanation.conclusion(sentence));
+        explanation.set_table(StateTable { rows: vec![vec!["n0".to_owned()]], ..StateTable::new("State", &["node"]) });
+        let within = |lines| {
+            let mut out = TextReport::new(TextFormat::PLAIN);
+            add_within(&mut out, &explanation, lines);
+            out.into_text().lines().map(str::trim).collect::<Vec<&str>>().join("|")
+        };
+        assert_eq!(within(9), "|First.|Then.|Last.||State|node|n0|");
+        assert_eq!(within(8), "First.|Then.|Last.|State|node|n0");
+        assert_eq!([within(5), within(2), within(0)], ["First.|Then.|Last.", "Then.|Last.", "Last."]);
     }
 
     #[test]

@@ -11,7 +11,7 @@ use seedstorm_base::ids::NodeNames;
 use seedstorm_base::time::Span;
 use seedstorm_campaign::campaign::answer::{Answer, SERVICE_ENDED, failure_title};
 use seedstorm_campaign::campaign::holds_unless_seen;
-use seedstorm_campaign::runner::{KERNEL_PROPERTIES, Runner};
+use seedstorm_campaign::runner::{KERNEL_PROPERTIES, Runner, tight_timeout};
 use seedstorm_kernel::scenario::{Expect, Scenario};
 use seedstorm_kernel::sim::{DIAGNOSIS, ENDLESS, Failure, FailureKind, Liveness, Outcome, PANIC};
 use seedstorm_model::explain::Explanation;
@@ -99,14 +99,31 @@ pub(crate) fn text_in(
     explanation: Option<&Explanation>,
     format: TextFormat,
 ) -> String {
-    text_with(
-        runner,
-        (&absences(runner, scenario), &runner.node_names(scenario)),
-        verdict,
-        outcome,
-        explanation,
-        format,
-    )
+    let (absences, names) = (absences(runner, scenario), runner.node_names(scenario));
+    text_with(runner, (&absences, &names), verdict, outcome, explanation, format)
+        + &tight_timeout_text(runner, scenario, outcome, format)
+}
+
+/// The evidence of a violation, then `summary`, and last the headline and the story, so that these stay on the screen.
+pub(crate) fn ending_with_story(
+    (runner, scenario): (&dyn Runner, &Scenario),
+    (verdict, outcome): (&RunVerdict, &Outcome),
+    (summary, story): (&str, &Explanation),
+    format: TextFormat,
+) -> String {
+    let (mut evidence, mut finding) = (TextReport::new(format), TextReport::new(format));
+    evidence.raw("");
+    add_violation(&mut evidence, runner, outcome, &runner.node_names(scenario));
+    add_headline(&mut finding, &[], (verdict, outcome), Some(story));
+    evidence.into_text() + summary + &finding.into_text() + &tight_timeout_text(runner, scenario, outcome, format)
+}
+
+fn tight_timeout_text(runner: &dyn Runner, scenario: &Scenario, outcome: &Outcome, format: TextFormat) -> String {
+    let mut out = TextReport::new(format);
+    if let Some(tight) = outcome.failure().and_then(|failure| tight_timeout(runner, scenario, &failure)) {
+        out.row_in(TextStyle::Warning, "likely cause", &tight.to_string());
+    }
+    out.into_text()
 }
 
 fn text_with(
@@ -118,20 +135,33 @@ fn text_with(
     format: TextFormat,
 ) -> String {
     let mut out = TextReport::new(format);
+    add_headline(&mut out, absences, (verdict, outcome), explanation);
+    add_violation(&mut out, runner, outcome, names);
+    out.into_text()
+}
+
+/// Adds the headline, and the story if there is one.
+fn add_headline(
+    out: &mut TextReport,
+    absences: &[String],
+    (verdict, outcome): (&RunVerdict, &Outcome),
+    story: Option<&Explanation>,
+) {
     out.raw("");
     let (style, line) = headline(absences, verdict, outcome, None);
     out.line(style, &line);
-    if let Some(explanation) = explanation {
-        explanation::add_text(&mut out, explanation);
+    if let Some(story) = story {
+        explanation::add_text(out, story);
     }
-    if let Some(violation) = &outcome.violation {
-        let most = if runner.capabilities().has_requests_and_logs { LONGEST_VALUE } else { usize::MAX };
-        add_evidence(&mut out, property_description(runner, &violation.property), (violation, most), names);
-        for obstacle in outcome.obstacles.iter().filter(|_| !outcome.has_faults()) {
-            out.row_in(TextStyle::Warning, "likely cause", obstacle);
-        }
+}
+
+fn add_violation(out: &mut TextReport, runner: &dyn Runner, outcome: &Outcome, names: &NodeNames) {
+    let Some(violation) = &outcome.violation else { return };
+    let most = if runner.capabilities().has_requests_and_logs { LONGEST_VALUE } else { usize::MAX };
+    add_evidence(out, property_description(runner, &violation.property), (violation, most), names);
+    for obstacle in outcome.obstacles.iter().filter(|_| !outcome.has_faults()) {
+        out.row_in(TextStyle::Warning, "likely cause", obstacle);
     }
-    out.into_text()
 }
 
 /// The name of a run's failure for people.

@@ -1,4 +1,4 @@
-//! What the reports of a sweep over an application have in common: the names of its cells and routes, and its notes.
+//! The names of the cells of any sweep, and the routes and notes of a sweep over an application.
 
 mod notes;
 
@@ -28,9 +28,9 @@ pub(super) fn label<'a>(axis: &str, label: &'a str) -> &'a str {
     }
 }
 
-/// Returns whether tables have a column for an axis.
+/// Returns whether tables have a column for an axis. Those that vary in turn share one.
 fn has_column(design: &Design, axis: &Axis) -> bool {
-    design.application.is_none() || axis.points.len() > 1 || varied(design).is_empty()
+    !design.is_in_turn(axis) && (axis.points.len() > 1 || varied(design).is_empty())
 }
 
 /// Returns the names of the axes that have more than one point.
@@ -46,43 +46,30 @@ pub(super) fn varied(design: &Design) -> Vec<&str> {
 
 /// Returns the headings of the columns that identify a cell, in any sweep.
 pub(super) fn cell_columns(design: &Design) -> Vec<&str> {
-    if design.is_one_at_a_time() {
-        return vec!["condition"];
-    }
-    let mut names = Vec::new();
-    for axis in &design.vary {
-        if has_column(design, axis) {
-            names.push(axis.name.as_str());
-        }
-    }
-    names
+    let own = design.vary.iter().filter(|axis| has_column(design, axis)).map(|axis| axis.name.as_str());
+    own.chain(design.has_turns().then_some(if design.application.is_some() { "condition" } else { "fault" })).collect()
 }
 
 /// Returns what these columns contain for the cell with the labels `at`.
 pub(super) fn cell_labels(design: &Design, at: &[String]) -> Vec<String> {
-    let mut labels = Vec::new();
-    for (axis, own) in design.vary.iter().zip(at) {
-        if design.is_one_at_a_time() && axis.points.first().is_some_and(|first| first.label != *own) {
-            return vec![format!("{} {own}", axis.name)];
-        }
-        if has_column(design, axis) {
-            labels.push(label(&axis.name, own).to_owned());
-        }
-    }
-    if design.is_one_at_a_time() { vec!["none".to_owned()] } else { labels }
+    let own = design.vary.iter().zip(at).filter(|(axis, _)| has_column(design, axis));
+    let turn = design.has_turns().then(|| turn(design, at).unwrap_or_else(|| "none".to_owned()));
+    own.map(|(axis, own)| label(&axis.name, own).to_owned()).chain(turn).collect()
+}
+
+/// Names the axis whose turn it is in a cell, and its point.
+fn turn(design: &Design, at: &[String]) -> Option<String> {
+    let is_varied = |(axis, own): &(&Axis, &String)| axis.points.first().is_some_and(|first| first.label != **own);
+    let (axis, own) = design.vary.iter().zip(at).filter(|(axis, _)| design.is_in_turn(axis)).find(is_varied)?;
+    Some(format!("{} {own}", axis.name))
 }
 
 /// Names a cell in a sentence, such as "db.latency 10ms, RETRIES 2".
 pub(super) fn cell_name(design: &Design, at: &[String]) -> String {
-    let (columns, mut labels) = (cell_columns(design), cell_labels(design, at));
-    for (n, label) in labels.iter_mut().enumerate() {
-        if !design.is_one_at_a_time() {
-            *label = format!("{} {label}", columns[n]);
-        } else if label == "none" {
-            *label = "no fault".to_owned();
-        }
-    }
-    labels.join(", ")
+    let own = design.vary.iter().zip(at).filter(|(axis, _)| has_column(design, axis));
+    let own = own.map(|(axis, own)| format!("{} {}", axis.name, label(&axis.name, own)));
+    let turn = design.has_turns().then(|| turn(design, at).unwrap_or_else(|| "no fault".to_owned()));
+    own.chain(turn).collect::<Vec<String>>().join(", ")
 }
 
 /// Describes the size of the grid, and the settings that all cells share.
@@ -92,13 +79,13 @@ pub(super) fn grid_text(results: &Results, runs: u64) -> String {
     for axis in &design.vary {
         match axis.points.as_slice() {
             [only] => fixed.push(format!("{}={}", axis.name, only.label)),
+            _ if design.is_in_turn(axis) => {}
             points => sizes.push(format!("{} values of {}", points.len(), axis.name)),
         }
     }
     let mut text = plural(results.cells.len() as u64, "cell");
-    if design.is_one_at_a_time() {
-        text += " (one condition at a time)";
-    } else if !sizes.is_empty() {
+    sizes.extend(cell_columns(design).last().filter(|_| design.has_turns()).map(|it| format!("one {it} at a time")));
+    if !sizes.is_empty() {
         text += &format!(" ({})", sizes.join(" × "));
     }
     let with = if fixed.is_empty() { "" } else { ", with " };

@@ -10,6 +10,7 @@ mod title;
 use serde::Serialize;
 use serde_json::{Map, Value};
 
+use super::words::{axis_words, protocol_words};
 use crate::report::chart::{self, Body, Chart, Heat, Point, PublishedValue, Scale, Series};
 use crate::sweep::axis::{self, Axis};
 use crate::sweep::cell::{Figure, TAIL_LENGTH, tail_share};
@@ -23,7 +24,7 @@ use seedstorm_base::suggest::unknown_name;
 use seedstorm_campaign::application_grid::condition;
 use seedstorm_campaign::runner::Runner;
 pub use selection::chart_specs;
-pub(super) use selection::{FEATURED, featured_and_rest};
+pub(super) use selection::{FEATURED, featured_and_rest, headlines, rank};
 
 /// A point with its measured and its predicted value.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -128,11 +129,9 @@ impl<'a> ChartBuilder<'a> {
             },
         };
         let (mut shown, found) = (spec.visible_points(design)?, spec.known_theory()?);
-        if design.is_one_at_a_time() && spec.kind == Kind::Lines {
-            for (axis, points) in shown.iter_mut().enumerate() {
-                if x.is_some() && x != Some(axis) {
-                    points.truncate(1);
-                }
+        for (axis, points) in shown.iter_mut().enumerate().filter(|_| spec.kind == Kind::Lines) {
+            if design.is_in_turn(&design.vary[axis]) && x.is_some() && x != Some(axis) {
+                points.truncate(1);
             }
         }
         Ok(Self { spec, results, runners, design, x, shown, theory: found })
@@ -157,9 +156,9 @@ impl<'a> ChartBuilder<'a> {
                 self.shown[axis].iter().map(move |&point| combination.iter().copied().chain([(axis, point)]).collect())
             };
             all = all.into_iter().flat_map(longer).collect();
-            if self.design.is_one_at_a_time() {
-                all.retain(|at| at.iter().filter(|(_, point)| *point > 0).count() <= 1);
-            }
+            let is_varied =
+                |&&(axis, point): &&(usize, usize)| point > 0 && self.design.is_in_turn(&self.design.vary[axis]);
+            all.retain(|at| at.iter().filter(is_varied).count() <= 1);
         }
         all
     }
@@ -203,10 +202,14 @@ impl<'a> ChartBuilder<'a> {
             if self.design.application.is_some() {
                 return application::point_name(&self.design.vary[axis], point);
             }
-            let Axis { name, unit, points } = &self.design.vary[axis];
-            let label = &points[point].label;
-            let short = name.rsplit('.').next().unwrap_or(name);
-            if *unit == axis::Unit::Names { label.clone() } else { format!("{label} {}", noun_after(label, short)) }
+            let Axis { name, unit, points, .. } = &self.design.vary[axis];
+            let (label, words) = (&points[point].label, axis_words(self.design, name));
+            match unit {
+                axis::Unit::Names if name == "protocol" => protocol_words(label).to_owned(),
+                axis::Unit::Names if ["true", "false"].contains(&label.as_str()) => format!("{words}: {label}"),
+                axis::Unit::Names => label.clone(),
+                _ => format!("{label} {}", noun_after(label, &words)),
+            }
         };
         let distinctive = combination.iter().filter(|(axis, _)| self.shown[*axis].len() > 1);
         distinctive.map(word).collect::<Vec<String>>().join(", ")
@@ -394,7 +397,8 @@ impl<'a> ChartBuilder<'a> {
             (Kind::Cdf | Kind::Tail, ..) => (figure_words(figure), unit(metric.unit)),
             (Kind::Course, ..) => ("virtual time".to_owned(), chart::Unit::Seconds),
             (_, Some(axis), _) if self.design.application.is_some() => {
-                (application::axis_name(&self.design.vary[axis].name), self.axis(axis).1)
+                let (name, unit) = self.axis(axis);
+                (application::axis_name(&name), unit)
             }
             (_, Some(axis), _) => self.axis(axis),
             (_, None, Some(other)) => (figure_words(other), unit(self.figure_metric(other).unit)),
@@ -423,14 +427,17 @@ impl<'a> ChartBuilder<'a> {
     }
 
     fn axis(&self, axis: usize) -> (String, chart::Unit) {
-        let Axis { name, unit, points } = &self.design.vary[axis];
+        let Axis { name, unit, points, .. } = &self.design.vary[axis];
+        let label = |point: &axis::Point| {
+            if name == "protocol" { protocol_words(&point.label) } else { &point.label }.to_owned()
+        };
         let unit = match unit {
             axis::Unit::Share => chart::Unit::Share,
             axis::Unit::Seconds => chart::Unit::Seconds,
             axis::Unit::Number => chart::Unit::Number,
-            axis::Unit::Names => chart::Unit::Names(points.iter().map(|point| point.label.clone()).collect()),
+            axis::Unit::Names => chart::Unit::Names(points.iter().map(label).collect()),
         };
-        (name.clone(), unit)
+        (axis_words(self.design, name), unit)
     }
 
     /// Returns the axis for the rows of a heat map: the longest one that does not run from left to right.
@@ -454,25 +461,28 @@ pub fn figure_words(name: &str) -> String {
     if let Some(service) = name.strip_prefix("calls_to_") {
         return format!("calls to {service}");
     }
+    if name == "served_time_share" {
+        return "uptime".to_owned();
+    }
     name.replace('_', " ").replace('.', ", ")
 }
 
 /// Returns the name of an axis as it follows a number: "nodes down" follows 2, and "node down" follows 1.
 pub(super) fn noun_after(number: &str, name: &str) -> String {
     let (noun, rest) = name.split_at(name.find(|c: char| !c.is_alphabetic()).unwrap_or(name.len()));
-    match noun.strip_suffix('s') {
+    match noun.strip_suffix(if noun.ends_with("shes") { "es" } else { "s" }) {
         Some(singular) if number == "1" && !singular.ends_with(['i', 's', 'u']) => format!("{singular}{rest}"),
         _ => name.to_owned(),
     }
 }
 
-/// Returns the longest numeric axis, or the longest of all if none is numeric. For an application it must have
+/// Returns the longest numeric axis, or the longest of all if no numeric one varies. For an application it must have
 /// several points, and of equally long axes a condition is preferred.
 fn longest_axis(design: &Design) -> Option<usize> {
-    let (is_application, mut longest, mut best) = (design.application.is_some(), None, (false, 0));
-    for (n, Axis { name, unit, points }) in design.vary.iter().enumerate() {
+    let (is_application, mut longest, mut best) = (design.application.is_some(), None, (false, false, 0));
+    for (n, Axis { name, unit, points, .. }) in design.vary.iter().enumerate() {
         let is_condition = is_application && condition(name).is_some();
-        let rank = (*unit != axis::Unit::Names, 2 * points.len() + usize::from(is_condition));
+        let rank = (points.len() > 1, *unit != axis::Unit::Names, 2 * points.len() + usize::from(is_condition));
         if (longest.is_none() || rank > best) && (!is_application || points.len() > 1) {
             (longest, best) = (Some(n), rank);
         }

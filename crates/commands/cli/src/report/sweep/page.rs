@@ -13,6 +13,7 @@ use super::application::{cell_columns, cell_labels, grid_text, varied};
 use super::charts::{DrawnChart, featured_and_rest, figure_words};
 use super::figures::Notation;
 use super::meaning::meaning;
+use super::words::{axis_words, protocol};
 use crate::report::chart::{Body, ChartError};
 use crate::report::html::Escaped;
 use crate::report::terminal::{count, plural};
@@ -67,10 +68,7 @@ impl Page<'_> {
         let (question, rest) = question(&header.design);
         writeln!(page, "<h1>{}<span>{}</span></h1>", Escaped(question), Escaped(rest))?;
         let runs: u64 = cells.iter().map(|cell| cell.seeds).sum();
-        let axes: Vec<String> =
-            header.design.vary.iter().map(|axis| format!("{} × {}", axis.points.len(), axis.name)).collect();
-        let size = format!("{} ({}), {}", plural(cells.len() as u64, "cell"), axes.join(", "), plural(runs, "run"));
-        let size = if self.is_application() { grid_text(self.results, runs) } else { size };
+        let size = grid_text(self.results, runs);
         let verdict = match cells.iter().flat_map(|cell| cell.broke.values()).sum() {
             0 if cells.iter().any(|cell| cell.counted > 0) => {
                 "No run violated a property that its settings guarantee.".to_owned()
@@ -81,7 +79,8 @@ impl Page<'_> {
             }
         };
         writeln!(page, "<p class=\"dim\">{}. {verdict}</p>", Escaped(size))?;
-        for sentence in super::promises::sentences(self.results) {
+        let notes = [header.design.fault_notes(), super::flat_curves::notes(self.results)].concat();
+        for sentence in notes.into_iter().chain(super::promises::sentences(self.results)) {
             writeln!(page, "<p class=\"dim\">{}.</p>", Escaped(sentence))?;
         }
         for name in self.results.without_value() {
@@ -275,7 +274,8 @@ fn write_grid(page: &mut String, charts: &[&RenderedChart]) -> fmt::Result {
 /// Returns the question that a sweep answers, and what its purpose or its scenario adds to that.
 fn question(design: &Design) -> (String, String) {
     if design.about.is_empty() {
-        let varied = varied(design);
+        let varied: Vec<String> = varied(design).into_iter().map(|name| axis_words(design, name)).collect();
+        let varied: Vec<&str> = varied.iter().map(String::as_str).collect();
         let question = if design.is_one_at_a_time() {
             "What happens to requests if a dependency is slow or down?".to_owned()
         } else if varied.is_empty() {
@@ -284,15 +284,22 @@ fn question(design: &Design) -> (String, String) {
             format!("What changes with {}?", listed(&varied))
         };
         let about = design.scenario["about"].as_str().filter(|about| !about.is_empty());
-        return (question, about.map_or_else(String::new, |about| format!(" In the scenario “{about}”")));
+        return (
+            with_protocol(design, question),
+            about.map_or_else(String::new, |about| format!(" In the scenario “{about}”")),
+        );
     }
     let ends = [": ", "; ", ", by ", ", while ", ", depending "].iter().filter_map(|mark| design.about.find(mark));
     let (first, rest) = design.about.split_at(ends.min().map_or(design.about.len(), |end| end + 1));
     (first.to_owned(), rest.to_owned())
 }
 
+fn with_protocol(design: &Design, text: String) -> String {
+    protocol(design).map_or(text.clone(), |protocol| format!("{protocol}: {text}"))
+}
+
 /// Joins names as in a sentence.
-fn listed(names: &[&str]) -> String {
+pub(super) fn listed(names: &[&str]) -> String {
     match names.split_last() {
         Some((last, others)) if !others.is_empty() => format!("{} and {last}", others.join(", ")),
         _ => names.concat(),
@@ -307,12 +314,13 @@ pub(super) fn heading(design: &Design) -> String {
     let names = if design.is_one_at_a_time() {
         "the latency and the outage of each dependency".to_owned()
     } else {
-        listed(&cell_columns(design))
+        listed(&if design.has_turns() { varied(design) } else { cell_columns(design) })
     };
-    match design.scenario["about"].as_str() {
+    let heading = match design.scenario["about"].as_str() {
         Some(about) if !about.is_empty() => format!("varies {names} in the scenario “{about}”"),
         _ => format!("varies {names}"),
-    }
+    };
+    with_protocol(design, heading)
 }
 
 /// Maximum width of a line of JSON that holds a whole list or object.

@@ -3,13 +3,13 @@
 use serde::Serialize;
 
 use super::application::{cell_columns, cell_labels, cell_name, grid_text, notes, part_name};
-use super::charts::{TheoryComparison, figure_words, noun_after};
+use super::charts::{TheoryComparison, figure_words, headlines, rank};
 use super::figures::Notation;
 use super::page::{RenderedChart, agreement_text, chart_figures, heading};
 use crate::report::TextFormat;
 use crate::report::chart::ChartError;
 use crate::report::terminal::{Table, TextReport, TextStyle, count, plural, visible, wrapped};
-use crate::sweep::axis::Axis;
+use crate::sweep::axis::{Axis, Unit};
 use crate::sweep::baseline::Comparison;
 use crate::sweep::cell::Cell;
 use crate::sweep::results::{Results, failing_scenario};
@@ -34,18 +34,21 @@ pub(crate) fn text_for(
     let mut out = TextReport::new(format);
     let design = &results.header.design;
     out.heading(&heading(design));
-    let figures = chart_figures(results, charts.iter());
-    out.row("grid", &grid(results));
-    if results.cells.len() > ROWS_MAX && !design.is_one_at_a_time() {
-        let names: Vec<String> = figures.iter().map(|name| figure_words(name)).collect();
-        out.row("metrics", &names.join("; "));
-    } else if design.application.is_some() {
+    let mut figures = chart_figures(results, charts.iter());
+    out.row("grid", &grid_text(results, results.cells.iter().map(|cell| cell.seeds).sum()));
+    for (n, note) in design.fault_notes().iter().enumerate() {
+        out.row(if n == 0 { "faults" } else { "" }, note);
+    }
+    if design.application.is_some() {
         add_application_table(&mut out, results, &figures);
     } else {
-        // As many figures as fit side by side; all of them are on the page.
-        let fitting =
-            (1..=figures.len()).rev().map(|n| table(results, &figures[..n])).find(|table| table.fits(out.room()));
-        out.table("metrics", &fitting.unwrap_or_else(|| table(results, &figures[..figures.len().min(1)])));
+        if design.charts.is_empty() && design.metrics.is_empty() {
+            figures.sort_by_key(|figure| rank(figure));
+        }
+        add_table(&mut out, results, &figures);
+    }
+    for note in super::flat_curves::notes(results) {
+        out.row_in(TextStyle::Warning, "note", &note);
     }
     for note in notes(results) {
         out.row_in(TextStyle::Warning, "note", &note);
@@ -76,21 +79,6 @@ pub(crate) fn text_for(
     out.into_text()
 }
 
-/// Describes the size of the grid.
-fn grid(results: &Results) -> String {
-    let design = &results.header.design;
-    let runs: u64 = results.cells.iter().map(|cell| cell.seeds).sum();
-    if design.application.is_some() {
-        return grid_text(results, runs);
-    }
-    let axis = |axis: &Axis| {
-        let points = axis.points.len().to_string();
-        format!("{points} {}", noun_after(&points, &axis.name))
-    };
-    let axes: Vec<String> = design.vary.iter().map(axis).collect();
-    format!("{} ({}), {}", plural(results.cells.len() as u64, "cell"), axes.join(" × "), plural(runs, "run"))
-}
-
 const WHY_NO_VALUE: &str = "check that what it measures happens, and that runs are long enough for it";
 
 /// Names a failing seed for each cell that has one, and the command that runs the first of them.
@@ -99,8 +87,7 @@ fn add_failing_seeds(out: &mut TextReport, results: &Results, folder: &str, comm
     for cell in failing.iter().take(ROWS_MAX) {
         let seeds: Vec<String> =
             cell.failing_seeds.iter().map(|(name, seed)| format!("{name} in seed {seed}")).collect();
-        let design = &results.header.design;
-        let at = if design.application.is_some() { cell_name(design, &cell.at) } else { cell.at.join(", ") };
+        let at = cell_name(&results.header.design, &cell.at);
         out.row("", &format!("cell {} ({at}): {}", cell.cell, seeds.join(", ")));
     }
     if failing.len() > ROWS_MAX {
@@ -114,19 +101,61 @@ fn add_failing_seeds(out: &mut TextReport, results: &Results, folder: &str, comm
     }
 }
 
-/// Returns a table with a row for each cell. Up to two figures are shown with their intervals.
-fn table(results: &Results, figures: &[String]) -> Table {
-    let with_intervals = figures.len() <= 2;
-    let mut columns: Vec<String> = results.header.design.vary.iter().map(|axis| format!("<{}", axis.name)).collect();
-    columns.push("seeds".to_owned());
+/// Returns the cells that get a row. Of a large grid, these are the same few points of each axis, with both its ends.
+/// Points that are names, such as protocols, are all kept.
+fn shown_cells(results: &Results) -> Vec<&Cell> {
+    let design = &results.header.design;
+    let with_points = |most: usize| {
+        let is_shown = |(axis, place): (&Axis, usize)| {
+            let last = axis.points.len() - 1;
+            axis.unit == Unit::Names || last < most || (0..most).any(|n| n * last / (most - 1) == place)
+        };
+        let is_shown = |cell: &&Cell| design.vary.iter().zip(design.coordinates(cell.cell)).all(is_shown);
+        results.cells.iter().filter(is_shown).collect::<Vec<&Cell>>()
+    };
+    if results.cells.len() <= ROWS_MAX {
+        return results.cells.iter().collect();
+    }
+    let fitting = [7, 5, 3].into_iter().map(with_points).find(|cells| cells.len() <= ROWS_MAX);
+    fitting.unwrap_or_else(|| with_points(2).into_iter().take(ROWS_MAX).collect())
+}
+
+/// Adds a table with the headlines, and as many other figures as fit beside them. All of them are on the page.
+fn add_table(out: &mut TextReport, results: &Results, figures: &[String]) {
+    let (cells, headlines) = (shown_cells(results), headlines(results));
+    let mut figures = figures.to_vec();
+    if !results.header.design.charts.is_empty() {
+        figures.sort_by_key(|figure| !headlines.contains(figure));
+    }
+    let least = figures.iter().take(3).rposition(|figure| headlines.contains(figure)).map_or(1, |last| last + 1);
+    let mut tables = (least..=figures.len()).rev().map(|n| table(results, &cells, &figures[..n]));
+    let fitting = tables.find(|table| table.fits(out.room()));
+    out.table("metrics", &fitting.unwrap_or_else(|| table(results, &cells, &figures[..least.min(figures.len())])));
+    add_omitted_rows(out, results, cells.len());
+}
+
+fn add_omitted_rows(out: &mut TextReport, results: &Results, shown: usize) {
+    if shown < results.cells.len() {
+        let all = plural(results.cells.len() as u64, "cell");
+        out.row_in(TextStyle::Aside, "", &format!("index.html has all {all}"));
+    }
+}
+
+/// Returns a table with a row for each of these cells. A single figure is shown with its intervals.
+fn table(results: &Results, cells: &[&Cell], figures: &[String]) -> Table {
+    let design = &results.header.design;
+    let (with_intervals, with_seeds) = (figures.len() <= 1, design.precision.is_some());
+    let mut columns: Vec<String> = cell_columns(design).iter().map(|name| format!("<{name}")).collect();
+    columns.extend(with_seeds.then(|| "seeds".to_owned()));
     for figure in figures {
         columns.push(figure_words(figure));
         columns.extend(with_intervals.then(|| "<95 %".to_owned()));
     }
     let mut table = Table::new(&columns);
     let notations: Vec<Notation> = figures.iter().map(|name| Notation::of(results, name)).collect();
-    for cell in &results.cells {
-        let mut row: Vec<String> = cell.at.iter().cloned().chain([count(cell.seeds)]).collect();
+    for cell in cells {
+        let mut row = cell_labels(design, &cell.at);
+        row.extend(with_seeds.then(|| count(cell.seeds)));
         add_figures(&mut row, cell, figures, &notations, with_intervals);
         table.row(TextStyle::Plain, row);
     }
@@ -145,12 +174,10 @@ fn add_application_table(out: &mut TextReport, results: &Results, figures: &[Str
         shown += 1;
     }
     out.table("metrics", &application_table(results, &figures[..shown], with_intervals));
-    if results.cells.len() > ROWS_MAX {
-        out.row_in(TextStyle::Aside, "", "index.html also has the smaller values of each condition");
-    }
+    add_omitted_rows(out, results, shown_cells(results).len());
 }
 
-/// Returns a table whose headings take two lines. Of a long default sweep it has only the last point of each axis.
+/// Returns a table whose headings take two lines.
 fn application_table(results: &Results, figures: &[String], with_intervals: bool) -> Table {
     let design = &results.header.design;
     let (mut columns, mut second_line, mut notations) = (Vec::new(), Vec::new(), Vec::new());
@@ -174,16 +201,10 @@ fn application_table(results: &Results, figures: &[String], with_intervals: bool
     }
     let mut table = Table::new(&columns);
     table.row(TextStyle::Aside, second_line);
-    for cell in &results.cells {
-        let mut is_shown = results.cells.len() <= ROWS_MAX || cell.cell == 0;
-        for (axis, label) in design.vary.iter().zip(&cell.at) {
-            is_shown |= matches!(axis.points.last(), Some(last) if last.label == *label);
-        }
-        if is_shown {
-            let mut row = cell_labels(design, &cell.at);
-            add_figures(&mut row, cell, figures, &notations, with_intervals);
-            table.row(TextStyle::Plain, row);
-        }
+    for cell in shown_cells(results) {
+        let mut row = cell_labels(design, &cell.at);
+        add_figures(&mut row, cell, figures, &notations, with_intervals);
+        table.row(TextStyle::Plain, row);
     }
     table
 }

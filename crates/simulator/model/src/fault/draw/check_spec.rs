@@ -9,6 +9,7 @@ use crate::fault::{FaultKind, Target};
 use seedstorm_base::digits::plural;
 use seedstorm_base::distribution::Distribution;
 use seedstorm_base::rng::Ratio;
+use seedstorm_base::suggest::unknown_name;
 use seedstorm_base::time::{Span, Time};
 
 /// More entries than this in one run are almost certainly a configuration error.
@@ -18,6 +19,12 @@ const ENTRIES_MAX: u64 = 1_000_000;
 const NAMED_MAX: u64 = 2_000_000_000;
 
 impl Faults {
+    /// Whether a swarm scales this kind of fault, or this probability of the network.
+    #[must_use]
+    pub fn swarms(&self, name: &str) -> bool {
+        self.swarm && self.swarm_except.iter().all(|stated| stated != name)
+    }
+
     /// Checks the section for the cluster that it is used with.
     ///
     /// # Errors
@@ -30,11 +37,13 @@ impl Faults {
                 \"5s\", \"down\": \"1s\"}";
             return Err(PlanError::new("swarm", message));
         }
+        self.check_swarm_except()?;
         self.check_budget(context)?;
         self.check_also()?;
         self.check_jitter(&checker)?;
         for spec in &specs {
-            let checked = check_kind_spec(spec, &checker).and_then(|()| check_share(spec, self.swarm));
+            let checked =
+                check_kind_spec(spec, &checker).and_then(|()| check_share(spec, self.swarms(spec.kind.name())));
             checked.map_err(|error| error.under(&spec.path()))?;
         }
         checker.check_timeline(&self.timeline)?;
@@ -67,6 +76,14 @@ impl Faults {
             return Err(PlanError::new(format!("timeline[{index}].id"), message));
         }
         checker.check_target(&spec.who, false, "jitter.who")
+    }
+
+    fn check_swarm_except(&self) -> Result<(), PlanError> {
+        let known = || FaultKind::ALL.iter().map(|kind| kind.name()).chain(["network.loss", "network.duplicate"]);
+        let Some(name) = self.swarm_except.iter().find(|name| known().all(|known| known != *name)) else {
+            return Ok(());
+        };
+        Err(PlanError::new("swarm_except", unknown_name(&format!("a swarm does not scale {name:?}"), name, known())))
     }
 
     fn check_also(&self) -> Result<(), PlanError> {
@@ -197,10 +214,11 @@ fn check_shapes(shapes: &[Shape], flaps: Option<&Distribution>, checker: &PlanCh
 
 fn check_amount(spec: &KindSpec, checker: &PlanChecker<'_>) -> Result<(), PlanError> {
     let processes = if spec.per == Per::Node { u64::from(checker.layout.len()) } else { 1 };
-    let each = if matches!(spec.form, FaultForm::Start(_) | FaultForm::Retire(_) | FaultForm::Upgrade(..)) {
-        0
-    } else {
-        checker.horizon.0 / spec.every.0
+    let each = match (&spec.form, spec.lasts) {
+        (FaultForm::Start(_) | FaultForm::Retire(_) | FaultForm::Upgrade(..), _) => 0,
+        // The next one waits for the end of this one, which a swarm may shorten to a hundredth.
+        (FaultForm::Links { .. }, Some(lasts)) => checker.horizon.0 / (spec.every.0 + lasts.lower().0 / 100),
+        _ => checker.horizon.0 / spec.every.0,
     };
     let entries = each.saturating_mul(processes);
     let named = match spec.form {

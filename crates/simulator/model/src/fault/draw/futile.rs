@@ -53,7 +53,7 @@ impl Faults {
                 &Aim {
                     kind: spec.kind,
                     who: &spec.who,
-                    is_aimed: !self.swarm && spec.aimed == Ratio::ALWAYS,
+                    is_aimed: !self.swarms(spec.kind.name()) && spec.aimed == Ratio::ALWAYS,
                     isolates: matches!(&spec.form, FaultForm::Links { shapes, .. } if *shapes == [Shape::Isolate]),
                     is_on_loopback: spec.has_loopback(),
                     after,

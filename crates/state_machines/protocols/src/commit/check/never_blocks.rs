@@ -14,9 +14,9 @@ use crate::commit::{CommitConfig, CommitNode, Fact, Txn};
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Span;
 use seedstorm_base::vec_map::VecSet;
-use seedstorm_model::property::measure::{Measure, Reading};
+use seedstorm_model::property::measure::{Measure, Reading, Waits};
 use seedstorm_model::property::{
-    ClusterLayout, Evaluation, EventContext, Evidence, NodeView, Property, Time, WorldEvent,
+    ClusterLayout, Evaluation, EventContext, Evidence, NodeView, Phase, Property, Time, WorldEvent,
 };
 
 /// Which participants are uncertain, and how long they are blocked.
@@ -33,8 +33,13 @@ pub struct NeverBlocks {
     blocked_since: BTreeMap<(Txn, NodeId), Time>,
     voted_on: BTreeSet<Txn>,
     blocked: BTreeSet<Txn>,
-    /// How long participants were blocked, for those that decided eventually.
+    /// The transactions that were still blocked when their coordinator restarted.
+    until_restart: BTreeSet<Txn>,
+    /// When the faults stopped. That restarts the coordinators, so it cuts waits short.
+    healed: Option<Time>,
+    /// How long participants were blocked: those that decided in time, and those that the heal released.
     times: Vec<Span>,
+    cut_short: Vec<Span>,
     /// For each transaction with a blocked participant: when the first one became blocked.
     txn_blocked_since: BTreeMap<Txn, Time>,
     /// Total time during which transactions had a blocked participant, without those in `txn_blocked_since`.
@@ -75,7 +80,10 @@ impl NeverBlocks {
         }
         let was_uncertain = self.remove_uncertain(txn, at.node);
         if let Some(since) = self.release(txn, at.node, at.now) {
-            self.times.push(at.now.since(since));
+            match self.healed.filter(|&healed| since < healed) {
+                Some(healed) => self.cut_short.push(healed.since(since)),
+                None => self.times.push(at.now.since(since)),
+            }
         }
         let evaluation = self.check_deadlines(at.now);
         let was_due = self.due.unset(txn, at.node);
@@ -139,7 +147,10 @@ impl<P: CommitNode> Property<P> for NeverBlocks {
             blocked_since: BTreeMap::new(),
             voted_on: BTreeSet::new(),
             blocked: BTreeSet::new(),
+            until_restart: BTreeSet::new(),
+            healed: None,
             times: Vec::new(),
+            cut_short: Vec::new(),
             txn_blocked_since: BTreeMap::new(),
             total_blocked: 0,
         }
@@ -174,6 +185,13 @@ impl<P: CommitNode> Property<P> for NeverBlocks {
         if let Some(node) = crashed_node(event) {
             self.node_down(node, now);
         }
+        match *event {
+            WorldEvent::Phase(Phase::Liveness) => self.healed = Some(now),
+            WorldEvent::Boot { node, .. } => {
+                self.until_restart.extend(self.txn_blocked_since.keys().filter(|txn| txn.coordinator == node));
+            }
+            _ => {}
+        }
         self.check_deadlines(now)
     }
 
@@ -182,14 +200,22 @@ impl<P: CommitNode> Property<P> for NeverBlocks {
             "share of transactions that blocked a participant because their coordinator crashed before deciding";
         // One crash blocks all transactions of a coordinator, so they are no independent trials.
         let share = Reading::TimeShare { part: self.blocked.len() as u128, whole: self.voted_on.len() as u128 };
-        let times = "how long participants were blocked by a coordinator crash, for those that eventually decided";
+        let times = "how long participants were blocked by a coordinator crash; a wait that lasted until the faults \
+            stopped counts as longer than that";
+        let waiting = self.blocked_since.values().map(|&since| self.healed.unwrap_or(now).max(since).since(since));
+        let waits = Waits { ended: self.times.clone(), open: self.cut_short.iter().copied().chain(waiting).collect() };
+        let stuck = self.txn_blocked_since.keys().filter(|txn| !self.until_restart.contains(txn)).count();
+        let stuck =
+            Reading::TimeShare { part: (self.until_restart.len() + stuck) as u128, whole: self.voted_on.len() as u128 };
+        let until_restart = "share of transactions that blocked a participant until their crashed coordinator was back";
         let open = self.txn_blocked_since.values().map(|&since| u128::from(now.since(since).0)).sum::<u128>();
         let each =
             "how long any participant was blocked by a coordinator crash, averaged over all transactions with a vote";
         let total = Reading::TimeEach { total: self.total_blocked + open, of: self.voted_on.len() as u64 };
         vec![
             Measure::new("blocked", about, share),
-            Measure::new("blocked_time", times, Reading::Times(self.times.clone())),
+            Measure::new("blocked_until_restart", until_restart, stuck),
+            Measure::new("blocked_time", times, Reading::Waits(waits)),
             Measure::new("blocked_per_transaction", each, total),
         ]
     }

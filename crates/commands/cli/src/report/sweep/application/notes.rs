@@ -30,6 +30,7 @@ pub(crate) fn notes(results: &Results) -> Vec<String> {
         add_idle_targets(results, &mut notes);
     }
     add_cell_notes(results, &mut notes);
+    notes.extend(waiting_load(results));
     notes
 }
 
@@ -105,6 +106,24 @@ fn add_cell_notes(results: &Results, notes: &mut Vec<String>) {
         let cells = if design.is_one_at_a_time() { String::new() } else { format!(", {cells}") };
         notes.push(format!("tests fail even without any fault{cells}; `seedstorm test` shows why"));
     }
+}
+
+/// A load that waits for each response sends few requests into an outage, so that most of its requests succeed.
+fn waiting_load(results: &Results) -> Option<String> {
+    let hides_outage = |cell: &&Cell| {
+        let [failed, gap, all] = ["availability", "longest_gap.p50", "test_time.p50"].map(|name| cell.figure(name));
+        let (Some(failed), Some(gap), Some(all)) = (failed.map(|share| 1.0 - share.value), gap, all) else {
+            return false;
+        };
+        let is_outage = Faults::of(&results.header.design, cell) == Faults::Outages;
+        is_outage && gap.value / all.value > 0.05 && failed < gap.value / all.value / 2.0
+    };
+    let cells: Vec<&Cell> = results.cells.iter().filter(hides_outage).collect();
+    let cells = with_cells(&results.header.design, &cells)?;
+    Some(format!(
+        "the load waited during the outage {cells}, so it sent few requests and availability is too high; the longest \
+         gap shows for how long no request succeeded"
+    ))
 }
 
 /// Names the first of these cells, and counts the others.

@@ -3,10 +3,14 @@
 use super::ChartBuilder;
 use crate::report::chart::{Body, Series};
 use crate::report::sweep::meaning::meaning;
+use crate::report::sweep::words::axis_words;
 use crate::report::terminal::{count, plural};
+use crate::settings::{lossy_links, path_of};
 use crate::sweep::axis::{Axis, Unit};
 use crate::sweep::chart_spec::Kind;
-use crate::sweep::sample::Metric;
+use crate::sweep::sample::{Metric, metric_of};
+use seedstorm_kernel::scenario::Document;
+use seedstorm_model::workload::ClientPolicy;
 
 impl ChartBuilder<'_> {
     pub(super) fn caption(&self, metric: &Metric, body: &Body) -> String {
@@ -22,14 +26,18 @@ impl ChartBuilder<'_> {
         }
         let fixed = self.hidden_axes_text();
         let own = if self.spec.about.is_empty() { String::new() } else { format!("{} ", self.spec.about) };
+        // Otherwise the title names it.
+        let protocol = self.protocol().filter(|_| !self.spec.title.is_empty());
+        let runs = protocol.map_or(runs.clone(), |protocol| format!("{protocol}, {runs}"));
         let about = if about.is_empty() { String::new() } else { format!("{about}; ") };
         format!(
-            "{own}{about}{fixed}{runs}{}.{}{}{}{}{}",
+            "{own}{about}{fixed}{runs}{}.{}{}{}{}{}{}",
             self.interval_text(body),
             self.routes_text(),
             self.open_text(body),
             self.theory_text(body),
             faults_text(body),
+            self.loss_text(),
             self.load_text()
         )
     }
@@ -67,12 +75,40 @@ impl ChartBuilder<'_> {
         }
     }
 
+    fn is_of_clients(&self) -> bool {
+        ["availability", "latency", "service_time", "longest_gap", "throughput"].contains(&metric_of(&self.spec.figure))
+    }
+
+    /// Names the links whose loss varies, and what a lost request does to a client.
+    fn loss_text(&self) -> String {
+        let (scenario, axes) = (&self.design.scenario, || self.design.vary.iter().zip(&self.shown));
+        let varies =
+            |path: &str| axes().any(|(axis, shown)| shown.len() > 1 && axis.paths().any(|it| path_of(it) == path));
+        let at_first = self.design.with(axes().map(|(axis, shown)| &axis.points[shown[0]].set));
+        let scenario = at_first.as_ref().map_or(scenario, Document::value);
+        let clients = scenario["workload"]["clients"].as_u64().filter(|&clients| clients > 0);
+        let Some(clients) = clients.filter(|_| varies("network.loss") && !varies("network.loss_on")) else {
+            return String::new();
+        };
+        let links = format!(" Messages are lost {}.", lossy_links(scenario));
+        let is_open_loop = scenario["workload"]["load"] != "closed";
+        if scenario["network"]["loss_on"] == "nodes" || !is_open_loop || !self.is_of_clients() {
+            return links;
+        }
+        let timeout = match scenario["workload"]["timeout"].as_str() {
+            _ if varies("workload.timeout") => "its timeout".to_owned(),
+            stated => stated.map_or_else(|| ClientPolicy::default().timeout.to_string(), str::to_owned),
+        };
+        format!(
+            "{links} The load has {}; each waits {timeout} for a lost message, and so can fall behind its schedule.",
+            plural(clients, "client")
+        )
+    }
+
     /// Names a closed loop, in which few operations meet an outage.
     fn load_text(&self) -> &'static str {
-        const OF_CLIENTS: [&str; 5] = ["availability", "latency", "service_time", "longest_gap", "throughput"];
-        let quantity = self.spec.figure.split('.').next().unwrap_or_default();
         let is_closed = self.design.scenario.pointer("/workload/load").is_some_and(|load| load == "closed");
-        if is_closed && OF_CLIENTS.contains(&quantity) {
+        if is_closed && self.is_of_clients() {
             " Closed loop: a client waits for each response, so few operations fall into an outage."
         } else {
             ""
@@ -94,7 +130,8 @@ impl ChartBuilder<'_> {
         let hidden = (0..self.design.vary.len()).filter(|&axis| Some(axis) != self.x && Some(axis) != y);
         let at = |axis: usize| {
             let Axis { name, points, .. } = &self.design.vary[axis];
-            (points.len() > 1).then(|| format!("{name} {}", points[self.shown[axis][0]].label))
+            (points.len() > 1)
+                .then(|| format!("{} {}", axis_words(self.design, name), points[self.shown[axis][0]].label))
         };
         let hidden: Vec<String> = hidden.filter_map(at).collect();
         if hidden.is_empty() { String::new() } else { format!("with {}; ", hidden.join(", ")) }

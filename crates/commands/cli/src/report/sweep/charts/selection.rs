@@ -1,11 +1,15 @@
 //! Which charts a sweep has, and which of them its page shows first.
 
+use std::cmp::Reverse;
 use std::iter;
 
 use super::{application_selection, longest_axis};
 use crate::report::chart::Body;
+use crate::report::sweep::flat_curves::Curve;
 use crate::report::sweep::page::RenderedChart;
-use crate::sweep::chart_spec::{ChartSpec, Kind};
+use crate::sweep::axis::Unit;
+use crate::sweep::cell::Cell;
+use crate::sweep::chart_spec::{ChartSpec, Kind, Side};
 use crate::sweep::design::is_violation;
 use crate::sweep::results::Results;
 use crate::sweep::sample::{VIOLATIONS, metric_of};
@@ -19,8 +23,8 @@ pub(in crate::report::sweep) const FEATURED: usize = 4;
 
 /// The figures that are drawn by default, each with its rank on the page. What a protocol is there for comes first,
 /// then what clients see, then causes and costs.
-const DEFAULT_FIGURES: [(&str, u8); 23] = [
-    ("served_time_share", 2),
+const DEFAULT_FIGURES: [(&str, u8); 26] = [
+    (UPTIME, 2),
     ("availability", 2),
     ("latency.p99", 2),
     ("longest_gap.p50", 5),
@@ -30,7 +34,10 @@ const DEFAULT_FIGURES: [(&str, u8); 23] = [
     ("messages_per_operation", 4),
     ("forced_writes_per_operation", 5),
     ("recovery.p50", 5),
-    ("blocked", 1),
+    ("decision_time.p90", 1),
+    ("blocked_until_restart", 1),
+    ("blocked_time.p50", 2),
+    ("blocked", 5),
     ("blocked_per_transaction", 3),
     ("detection_time.p50", 1),
     ("mistakes", 1),
@@ -48,6 +55,8 @@ const DEFAULT_FIGURES: [(&str, u8); 23] = [
 /// What clients lose. A figure is drawn by default if it is above zero in some cell, and then before all others.
 const LOSSES: [&str; 3] = ["lost_per_1000_crashes", "longest_loss.p90", "deleted_reads"];
 
+const UPTIME: &str = "served_time_share";
+
 /// The other price that clients pay. It is drawn beside the losses.
 const DOWNTIME: &str = "downtime_per_year";
 
@@ -58,20 +67,90 @@ pub fn chart_specs(results: &Results) -> Vec<ChartSpec> {
     let design = &results.header.design;
     let mut specs: Vec<ChartSpec> =
         design.charts.iter().flat_map(|chart| iter::once(chart.clone()).chain(chart.tail())).collect();
+    if design.vary.iter().any(|axis| axis.in_turn) && design.application.is_none() {
+        specs.extend(for_each_turn(results));
+        return specs;
+    }
     let x = longest_axis(design);
     let others = design.vary.iter().enumerate().filter(|(axis, _)| Some(*axis) != x);
     let lines = others.fold(1_usize, |lines, (_, axis)| lines.saturating_mul(axis.points.len()));
     let kind = if lines > SERIES_MAX && !design.is_one_at_a_time() { Kind::Heat } else { Kind::Lines };
+    let own = specs.len();
     if design.application.is_some() && specs.is_empty() {
-        return application_selection::chart_specs(results, kind);
-    }
-    for figure in figures_without_chart(results) {
-        let name = figure.replace('.', "-");
-        if specs.iter().all(|spec| spec.name != name) {
-            specs.push(ChartSpec { name, figure, kind, ..ChartSpec::default() });
+        specs = application_selection::chart_specs(results, kind);
+    } else {
+        for figure in figures_without_chart(results) {
+            let name = figure.replace('.', "-");
+            if specs.iter().all(|spec| spec.name != name) {
+                specs.push(ChartSpec { name, figure, kind, ..ChartSpec::default() });
+            }
         }
     }
+    let is_geometric = x.is_some_and(|x| design.vary[x].is_geometric());
+    for spec in specs[own..].iter_mut().filter(|spec| is_geometric && spec.kind == Kind::Lines && spec.x.is_none()) {
+        spec.log.push(Side::X);
+    }
+    let numeric = design.vary.iter().filter(|axis| axis.unit != Unit::Names && axis.points.len() > 1).count();
+    if numeric > 1 && own == 0 && kind == Kind::Lines && !design.has_turns() {
+        let moving =
+            specs.iter().filter(|spec| x.is_some_and(|x| Curve::of(results, &spec.figure, x) == Curve::Moving));
+        let main = moving.min_by_key(|spec| rank(&spec.figure)).or(specs.first());
+        let heat = |of: &ChartSpec| ChartSpec {
+            name: format!("{}-heat", of.name),
+            figure: of.figure.clone(),
+            kind: Kind::Heat,
+            ..ChartSpec::default()
+        };
+        specs.extend(main.map(heat));
+    }
     specs
+}
+
+/// Returns charts of the main figures for each axis that varies in turn. Those that say most come first, one for each
+/// axis.
+fn for_each_turn(results: &Results) -> Vec<ChartSpec> {
+    let design = &results.header.design;
+    let mut figures = figures_without_chart(results);
+    figures.retain(|figure| !design.metrics.is_empty() || rank(figure) <= 2);
+    let mut specs = Vec::new();
+    for (n, axis) in design.vary.iter().enumerate().filter(|(_, axis)| axis.in_turn && axis.points.len() > 1) {
+        let mut curves: Vec<(Curve, &String)> = figures.iter().map(|it| (Curve::of(results, it, n), it)).collect();
+        curves.retain(|(curve, _)| *curve != Curve::Absent);
+        // Two-phase commit stays up under loss, but aborts most transactions. Only availability shows that.
+        curves.sort_by_key(|&(curve, figure)| (Reverse(curve), rank(figure), figure != "availability"));
+        for (place, (_, figure)) in curves.into_iter().enumerate() {
+            let name =
+                format!("{figure}-by-{}", axis.name).replace(|c: char| !c.is_ascii_alphanumeric() && c != '_', "-");
+            let (x, log) = (Some(axis.name.clone()), Vec::from_iter(axis.is_geometric().then_some(Side::X)));
+            specs.push((place, ChartSpec { name, figure: figure.clone(), x, log, ..ChartSpec::default() }));
+        }
+    }
+    specs.sort_by_key(|&(place, _)| place);
+    specs.into_iter().map(|(_, spec)| spec).collect()
+}
+
+/// Returns what a sweep is mainly about: the first figure that it names, else its protocol's own, else the uptime.
+pub(in crate::report::sweep) fn headlines(results: &Results) -> Vec<String> {
+    let (design, known) = (&results.header.design, results.figures());
+    if let Some(name) = design.charts.first().map(|chart| &chart.figure).or(design.metrics.first()) {
+        let first = known.into_iter().filter(|figure| is_named(figure, name)).min_by_key(|it| rank(it));
+        let second = first.as_deref().and_then(|first| complement(results, first));
+        return first.into_iter().chain(second).collect();
+    }
+    let own = DEFAULT_FIGURES.iter().filter(|(figure, rank)| *rank == 1 && results.metric(figure).is_some());
+    // A protocol can have several, of which its settings measure only some.
+    let is_telling = |figure: &&str| known.iter().any(|it| it == figure) || *figure == "detection_time.p50";
+    let mut own: Vec<&str> = own.map(|&(figure, _)| figure).filter(is_telling).take(2).collect();
+    own.extend(Some(UPTIME).filter(|&uptime| own.is_empty() && known.iter().any(|it| it == uptime)));
+    own.into_iter().map(str::to_owned).collect()
+}
+
+/// Returns the figure of the file's charts that has a value in all cells in which `first` has none, if there are such
+/// cells. For example, heartbeats have no availability in a sweep that compares them with Raft.
+fn complement(results: &Results, first: &str) -> Option<String> {
+    let lacking: Vec<&Cell> = results.cells.iter().filter(|cell| cell.figure(first).is_none()).collect();
+    let fills = |figure: &&String| !lacking.is_empty() && lacking.iter().all(|cell| cell.figure(figure).is_some());
+    results.header.design.charts.iter().map(|chart| &chart.figure).find(fills).cloned()
 }
 
 /// Returns the figures that need a chart besides those of the sweep file.
@@ -111,7 +190,7 @@ fn is_named(figure: &str, name: &str) -> bool {
 }
 
 /// Returns the rank of a figure; the lowest matters most.
-fn rank(figure: &str) -> u8 {
+pub(in crate::report::sweep) fn rank(figure: &str) -> u8 {
     match DEFAULT_FIGURES.iter().find(|(name, _)| *name == figure) {
         Some((_, rank)) => *rank,
         None if is_violation(figure) || LOSSES.contains(&figure) => 0,
@@ -146,7 +225,7 @@ pub(in crate::report::sweep) fn featured_and_rest<'a>(
             (values(chart).is_empty(), !design.metrics.is_empty() && place(chart).is_none())
         });
         featured = featured.min(all.iter().filter(|chart| !values(chart).is_empty()).count().max(1));
-    } else if design.application.is_some() {
+    } else if design.application.is_some() || design.has_turns() {
         // Its charts are already in order.
         featured = if design.metrics.is_empty() { featured } else { all.len() };
     } else if design.metrics.is_empty() {

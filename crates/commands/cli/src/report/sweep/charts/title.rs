@@ -1,14 +1,18 @@
 //! The titles of charts: the question that a figure answers.
 
 use super::{ChartBuilder, figure_words};
+use crate::report::sweep::words::{axis_words, protocol_among};
 use crate::sweep::chart_spec::Kind;
 
 /// The question for each metric of the built-in protocols that has a short one.
-const QUESTIONS: [(&str, &str); 42] = [
+const QUESTIONS: [(&str, &str); 45] = [
     ("attempts_per_request", "How many attempts does a request take?"),
     ("availability", "How many operations are answered in time?"),
     ("blocked", "How many transactions block?"),
     ("blocked_per_transaction", "How long is a transaction blocked on average?"),
+    ("blocked_time", "How long does a participant stay blocked?"),
+    ("blocked_until_restart", "How many transactions block until their coordinator is back?"),
+    ("decision_time", "How soon is a value chosen?"),
     ("deleted_reads", "How many reads return a deleted value?"),
     ("detection_time", "How soon is a crash detected?"),
     ("downtime_per_year", "How many minutes a year is there no service?"),
@@ -51,12 +55,21 @@ const QUESTIONS: [(&str, &str); 42] = [
 
 impl ChartBuilder<'_> {
     pub(super) fn title(&self) -> String {
-        let title = if self.spec.title.is_empty() { self.question() } else { self.spec.title.clone() };
+        let title = match self.protocol() {
+            _ if !self.spec.title.is_empty() => self.spec.title.clone(),
+            Some(protocol) => format!("{protocol}: {}", self.question()),
+            None => self.question(),
+        };
         match self.spec.kind {
             Kind::Tail if title.ends_with('?') => format!("{title} The tail"),
             Kind::Tail => format!("{title}: tail"),
             _ => title,
         }
+    }
+
+    /// The protocol of all points in the chart, if they have the same.
+    pub(super) fn protocol(&self) -> Option<&str> {
+        protocol_among(self.design, &|axis, point| self.shown[axis].contains(&point))
     }
 
     fn question(&self) -> String {
@@ -66,7 +79,10 @@ impl ChartBuilder<'_> {
             Some(("violations", _)) if !part.is_empty() => return format!("How many runs violate {part}?"),
             Some((_, question)) => (*question).to_owned(),
             None => match self.x.filter(|_| matches!(self.spec.kind, Kind::Lines | Kind::Heat)) {
-                Some(x) => format!("How does {} affect {}?", self.design.vary[x].name, figure_words(metric)),
+                Some(x) => {
+                    let varied = axis_words(self.design, &self.design.vary[x].name);
+                    format!("How does {} change with {varied}?", figure_words(metric))
+                }
                 None if self.spec.kind == Kind::Course => {
                     format!("What happens to {} over time?", figure_words(metric))
                 }

@@ -1,4 +1,4 @@
-//! Axes over the settings of one node or group, such as `params_of.1.interval`.
+//! Changes of the settings of one node or group, such as `params_of.1.interval`.
 
 use serde_json::Value;
 

@@ -1,0 +1,72 @@
+//! The built-in scenario in which `gate PROTOCOL --bug NAME` looks for an injected bug.
+
+use std::path::Path;
+
+use seedstorm_campaign::campaign::ScenarioResults;
+use seedstorm_campaign::runner::Runner;
+use seedstorm_campaign::shipped;
+
+/// The bugs that the default scenario of their protocol does not find, each under a scenario that does.
+const HUNTS: &[(&str, &[&str])] = &[
+    ("coordination/all-users", &["missed-changes"]),
+    ("coordination/locks", &["asks-once", "fence-writes-only"]),
+    ("coordination/store-restarts", &["ignored-token", "forgotten-token"]),
+    ("heartbeat/hybrid-one-way", &["one-channel"]),
+    ("heartbeat/late", &["stale-beat"]),
+    ("heartbeat/lifeguard", &["counted-twice"]),
+    ("heartbeat/outages", &["outage-learned"]),
+    ("heartbeat/pauses", &["own-pause"]),
+    (
+        "heartbeat/swim-swarm",
+        &[
+            "no-suspicion",
+            "random-probe",
+            "stale-suspect",
+            "silent-verdict",
+            "endless-gossip",
+            "cleared-by-others",
+            "never-contacted",
+            "same-incarnation",
+        ],
+    ),
+    ("multi_paxos/damaged-disks", &["blank-boot"]),
+    ("multi_paxos/gaps", &["no-gap-fill"]),
+    ("primary_backup/rebuild", &["half-copy"]),
+    ("primary_backup/steady-writes", &["never-joins"]),
+    ("raft/damaged-disks", &["blank-boot", "checksum-alone"]),
+    ("raft/joint-changes", &["hasty-change", "joint-is-done"]),
+    ("raft/lease-bound", &["local-read", "no-drift-margin"]),
+    ("raft/membership", &["learners-count", "members-forgotten"]),
+    ("raft/old-leases", &["lease-from-answer", "forgotten-promise", "own-lease-view", "own-lease-length"]),
+    ("raft/one-way", &["no-check-quorum", "no-randomness"]),
+    ("raft/overwritten-change", &["keeps-members"]),
+    ("raft/wiped-follower", &["trusts-matched"]),
+    ("raft/writers", &["kept-tail", "loose-log"]),
+    ("ring/returning-member", &["old-name"]),
+    ("service/retry-budget", &["late-work"]),
+    ("three_phase/restarts", &["decide-alone", "answers-again"]),
+    ("two_phase/coordinator-crashes", &["no-cooperation"]),
+    ("two_phase/earlier-lives", &["forgets-abort"]),
+];
+
+/// The scenario that finds this bug of a built-in protocol, if its default scenario does not.
+pub(crate) fn scenario_for(protocol: &str, bug: &str) -> Option<&'static str> {
+    let is_of_protocol = |scenario: &str| scenario.split('/').next() == Some(protocol);
+    HUNTS.iter().find(|(scenario, bugs)| is_of_protocol(scenario) && bugs.contains(&bug)).map(|&(scenario, _)| scenario)
+}
+
+/// A sentence for each protocol whose injected bug none of these scenarios has found, although they pass.
+pub(crate) fn notes(scenarios: &[ScenarioResults], runners: &[&dyn Runner]) -> Vec<String> {
+    let note = |runner: &&dyn Runner| {
+        let protocol = runner.name();
+        let own = || scenarios.iter().filter(|scenario| scenario.protocol == protocol);
+        let name = own().find_map(|scenario| scenario.bug.as_ref())?;
+        let is_missed = |it: &ScenarioResults| !it.must_find_bug && it.tally.findings.is_empty();
+        let bug = runner.bugs().iter().find(|bug| bug.name == name).filter(|_| own().all(is_missed))?;
+        let needs = (!bug.reached.is_empty()).then(|| format!("; it needs {}", bug.reached));
+        let advice = shipped::protocol(Path::new(protocol))
+            .map(|_| format!("; `gate {protocol} --bug {name}` chooses a scenario that reaches it"));
+        Some([format!("the injected bug {name} was not found")].into_iter().chain(needs).chain(advice).collect())
+    };
+    runners.iter().filter_map(note).collect()
+}

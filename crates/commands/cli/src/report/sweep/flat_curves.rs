@@ -1,0 +1,140 @@
+//! Finds the main curves of a sweep that are flat within their intervals, and says why they probably are.
+
+use std::collections::BTreeMap;
+
+use super::charts::{figure_words, headlines};
+use super::page::listed;
+use crate::settings::{self, PlainFault, fault_kind, random_faults};
+use crate::sweep::axis::{Axis, Unit};
+use crate::sweep::cell::Figure;
+use crate::sweep::results::Results;
+use crate::sweep::sample::metric_of;
+
+/// How a figure changes along an axis.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Curve {
+    /// No line has two values.
+    Absent,
+    /// All values of each line are equal.
+    Constant,
+    /// The intervals of each line have a value in common.
+    Flat,
+    Moving,
+}
+
+impl Curve {
+    pub(super) fn of(results: &Results, figure: &str, axis: usize) -> Self {
+        let mut lines: BTreeMap<Vec<usize>, Vec<Figure>> = BTreeMap::new();
+        for cell in &results.cells {
+            let mut others = results.header.design.coordinates(cell.cell);
+            others.remove(axis);
+            lines.entry(others).or_default().extend(cell.figure(figure));
+        }
+        lines.values().map(|line| Self::of_line(line)).max().unwrap_or(Self::Absent)
+    }
+
+    fn of_line(line: &[Figure]) -> Self {
+        // A duration that has not ended is at least as long as its value.
+        let lows = line.iter().filter_map(|it| it.low.or(it.above.then_some(it.value)));
+        let highest_low = lows.fold(f64::NEG_INFINITY, f64::max);
+        match line {
+            [] | [_] => Self::Absent,
+            [first, ..] if line.iter().all(|other| other.value == first.value) => Self::Constant,
+            _ if line.iter().filter_map(|it| it.high).all(|high| high >= highest_low) => Self::Flat,
+            _ => Self::Moving,
+        }
+    }
+}
+
+/// Returns a sentence for each headline that some axes do not move, and for each fault that is too rare to do so.
+pub(super) fn notes(results: &Results) -> Vec<String> {
+    let design = &results.header.design;
+    let mut notes: Vec<String> = design.vary.iter().filter_map(|axis| design.too_rare(axis)).collect();
+    if design.application.is_some() || results.missing().is_some() {
+        return notes;
+    }
+    let axes = || design.vary.iter().enumerate().filter(|(_, axis)| axis.points.len() > 1 && axis.unit != Unit::Names);
+    for figure in headlines(results) {
+        let mut by_reason: Vec<(bool, String, Vec<&str>)> = Vec::new();
+        for (n, axis) in axes() {
+            let curve = Curve::of(results, &figure, n);
+            let Some(reason) = reason(results, (&figure, curve), n) else { continue };
+            let is_absent = curve == Curve::Absent;
+            match by_reason.iter_mut().find(|known| (known.0, &known.1) == (is_absent, &reason)) {
+                Some((.., names)) => names.push(&axis.name),
+                None => by_reason.push((is_absent, reason, vec![&axis.name])),
+            }
+        }
+        notes.extend(by_reason.into_iter().map(|(is_absent, reason, names)| {
+            let curve = format!("curve of {} over {}", figure_words(metric_of(&figure)), listed(&names));
+            match is_absent {
+                true => format!("there is no {curve}: {reason}"),
+                false => format!("the {curve} is flat within its intervals: {reason}"),
+            }
+        }));
+    }
+    notes
+}
+
+/// The kind of fault that an axis varies.
+fn varied_kind(axis: &Axis) -> Option<&str> {
+    let of_path = |path| PlainFault::named(path).map(PlainFault::kind).or(fault_kind(path));
+    axis.paths().find_map(|path| if settings::path_of(path) == "network.loss" { Some("loss") } else { of_path(path) })
+}
+
+/// The likely reason for a curve that does not move.
+fn reason(results: &Results, (figure, curve): (&str, Curve), axis: usize) -> Option<String> {
+    const CRASHES: [&str; 5] = ["crash", "kill", "power", "wipe", "damage"];
+    let design = &results.header.design;
+    // The cell with the most faults, if the axes grow.
+    let place = |(n, it): (usize, &Axis)| if n == axis || !design.is_in_turn(it) { it.points.len() - 1 } else { 0 };
+    let last = design.cell_at(&design.vary.iter().enumerate().map(place).collect::<Vec<usize>>())?;
+    let document = design.scenario(last).ok().filter(|_| curve != Curve::Moving)?;
+    let (scenario, varied) = (document.value(), varied_kind(&design.vary[axis]));
+    let (mut kinds, has_timeline) = (random_faults(scenario), scenario["faults"]["timeline"].is_array());
+    let has_crashes = has_timeline || kinds.iter().any(|kind| CRASHES.contains(kind));
+    let has_loss = scenario["network"]["loss"].as_str().and_then(Axis::position_of).is_some_and(|loss| loss > 0.0);
+    kinds.retain(|&kind| design.vary.iter().all(|axis| varied_kind(axis) != Some(kind)));
+    let is_of_crashes = varied.is_some_and(|kind| CRASHES.contains(&kind));
+    let is_faultless = varied.is_none() && random_faults(scenario).is_empty() && !has_timeline && !has_loss;
+    Some(match metric_of(figure) {
+        "detection_time" if !has_crashes => "no node crashes, so there is nothing to detect".to_owned(),
+        "blocked_until_restart" if !has_crashes => {
+            "it counts crashes of the coordinator, and no node crashes".to_owned()
+        }
+        "detection_time" if is_of_crashes && curve != Curve::Absent => {
+            "it depends on the detector's timeouts, and not on how often nodes crash".to_owned()
+        }
+        "mistakes" if is_of_crashes => "they are counted only until the first crash, and none causes one".to_owned(),
+        "decision_time" if is_of_crashes || varied == Some("partition") => {
+            "the one decision of a run needs only a majority, and is over before most faults begin".to_owned()
+        }
+        _ if is_faultless => "these runs have no faults; add some, such as --set crashes=10".to_owned(),
+        _ if design.too_rare(&design.vary[axis]).is_some() => "the faults may be too rare for such runs".to_owned(),
+        _ if !kinds.is_empty() => format!("the scenario's other faults ({}) may hide the effect", kinds.join(", ")),
+        _ if curve == Curve::Absent => "too few runs have measured it; try longer runs or more faults".to_owned(),
+        _ if curve == Curve::Constant => "these values make no difference to it; try a wider range".to_owned(),
+        _ => "any effect is smaller than the noise; try a wider range or more --seeds".to_owned(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_line_moves_if_two_intervals_are_apart() {
+        let curve = |line: &[(f64, Option<f64>)]| {
+            let figure = |&(value, spread): &(f64, Option<f64>)| {
+                let (low, high) = (spread.map(|it| value - it), spread.map(|it| value + it));
+                Figure { value, low, high, runs: 9, open: 0, above: false }
+            };
+            Curve::of_line(&line.iter().map(figure).collect::<Vec<Figure>>())
+        };
+        assert_eq!(curve(&[(1.0, Some(0.4)), (1.5, Some(0.4)), (2.0, Some(0.4))]), Curve::Moving);
+        assert_eq!(curve(&[(1.0, Some(0.6)), (1.5, Some(0.1)), (2.0, Some(0.6))]), Curve::Flat);
+        assert_eq!(curve(&[(1.0, None), (9.0, None)]), Curve::Flat);
+        assert_eq!(curve(&[(1.0, Some(0.1)), (1.0, None)]), Curve::Constant);
+        assert_eq!(curve(&[(1.0, Some(0.1))]), Curve::Absent);
+    }
+}

@@ -1,0 +1,89 @@
+use serde_json::json;
+
+use super::*;
+use seedstorm_base::rng::Seed;
+use seedstorm_kernel::scenario::Document;
+use seedstorm_model::fault::FaultKind;
+
+fn changed(mut scenario: Value, changes: &[(&str, &str)]) -> Result<(Value, Vec<String>), String> {
+    let changes: Vec<(String, Value)> =
+        changes.iter().map(|(name, value)| ((*name).to_owned(), parse_value(value).unwrap())).collect();
+    let notes = apply(&mut scenario, &changes.iter().map(|(name, value)| (name, value)).collect::<Vec<_>>())?;
+    Ok((scenario, notes))
+}
+
+#[test]
+fn a_rate_counts_the_time_that_each_fault_lasts() {
+    let (scenario, notes) = changed(json!({}), &[("crashes", "30")]).unwrap();
+    assert_eq!(scenario, json!({ "faults": { "crash": { "every": "1.5s", "down": ["0ms", "1s"] } } }));
+    assert_eq!(notes, [r#"crashes: per minute, one at a time, at a random node; faults.crash.down is ["0ms","1s"]"#]);
+    let own = json!({ "faults": { "partition": { "every": "1s", "per": "node", "who": 0, "lasts": "2s" } } });
+    let (scenario, _) = changed(own, &[("partitions", "6"), ("faults.partition.lasts", "4s")]).unwrap();
+    assert_eq!(scenario["faults"]["partition"], json!({ "every": "6s", "who": 0, "lasts": "4s" }));
+}
+
+#[test]
+fn zero_removes_the_faults_of_the_kind() {
+    let burst = json!({ "every": "1s", "lasts": "1s" });
+    let all = json!({
+        "network": { "loss": "5%" },
+        "faults": { "swarm": true, "loss": burst, "delay": burst, "partition": burst, "also": [{ "crash": burst }] },
+    });
+    let (scenario, notes) = changed(all, &PlainFault::ALL.map(|fault| (fault.name(), "0"))).unwrap();
+    assert_eq!(scenario, json!({ "network": { "loss": "0%" }, "faults": { "also": [{}] } }));
+    assert!(notes.is_empty());
+    for never in ["never", "0s", "null"] {
+        let (scenario, _) = changed(json!({ "faults": { "pause": burst } }), &[("faults.pause.every", never)]).unwrap();
+        assert_eq!(scenario, json!({ "faults": {} }));
+    }
+}
+
+#[test]
+fn one_setting_is_enough_for_any_kind_of_fault() {
+    for kind in FaultKind::ALL.iter().filter(|kind| ![FaultKind::Request, FaultKind::Jitter].contains(kind)) {
+        let least = json!({ "seedstorm": 1, "protocol": "any" });
+        let (scenario, _) = changed(least, &[(&format!("faults.{kind}.every"), "1s")]).unwrap();
+        let resolved = Document::parse(&scenario.to_string()).unwrap().resolve(Seed(0));
+        assert!(resolved.is_ok_and(|scenario| scenario.faults.includes(*kind)), "{kind}: {scenario}");
+    }
+    let (_, notes) = changed(json!({}), &[("faults.crash.down", "1s")]).unwrap();
+    assert_eq!(notes, [r#"by default, faults.crash.every is "2s""#]);
+}
+
+#[test]
+fn invalid_values_say_what_is_expected() {
+    let refused = |name, value| changed(json!({}), &[(name, value)]).unwrap_err();
+    assert_eq!(refused("crashes", "2s"), "crashes: expected a number per minute, such as 10, found 2s");
+    assert_eq!(refused("delay", "20"), "delay: expected a duration, such as 20ms, found 20");
+    assert_eq!(refused("loss", "130%"), "loss: expected a percentage, such as 10%, found 130%");
+    assert!(refused("crashes", "-1").contains("expected a number") && refused("crashes", "1e-99").contains("expected"));
+    assert!(refused("crashes", "120").contains("fewer than 120 fit into a minute"));
+}
+
+#[test]
+fn a_swarm_leaves_changed_faults_alone() {
+    let names = || ["crashes", "loss", "faults.pause", "faults.budget.availability", "nodes"].into_iter();
+    let mut swarm = json!({ "faults": { "swarm": true } });
+    exempt_from_swarm(&mut swarm, names());
+    assert_eq!(swarm["faults"]["swarm_except"], json!(["crash", "network.loss", "pause"]));
+    let mut plain = json!({});
+    exempt_from_swarm(&mut plain, names());
+    assert_eq!(plain, json!({}));
+}
+
+#[test]
+fn a_rate_that_runs_are_too_short_for_is_named() {
+    let note = too_rare(&json!({}), "crashes", &json!(1)).unwrap();
+    assert!(note.starts_with("crashes=1 is one fault in 1min, but a run lasts 10s"), "{note}");
+    assert!(too_rare(&json!({ "run_for": "1s" }), "faults.pause.every", &json!("8s")).is_some());
+    for (scenario, rate) in [(json!({}), 0), (json!({}), 5), (json!({ "run_for": "1min" }), 1)] {
+        assert_eq!(too_rare(&scenario, "crashes", &json!(rate)), None);
+    }
+}
+
+#[test]
+fn lists_and_objects_need_no_quotes() {
+    assert_eq!(parse_value("[1ms, 10ms]"), Ok(json!(["1ms", "10ms"])));
+    assert_eq!(parse_value("{ring: 2, who: {role: leader}}"), Ok(json!({ "ring": 2, "who": { "role": "leader" } })));
+    assert!(parse_value("[1ms").unwrap_err().contains("this is not JSON"));
+}

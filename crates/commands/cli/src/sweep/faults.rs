@@ -1,0 +1,78 @@
+//! The faults of a sweep: the axes that have plain names, and what the reader should know about them.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use super::axis::Axis;
+use super::design::Design;
+use crate::settings::{self, PlainFault};
+use seedstorm_kernel::scenario::ScenarioError;
+
+/// The axes of a sweep that names none.
+const IN_TURN: [&str; 4] =
+    ["crashes=0..30", "partitions=0..30", "loss=0%..30%", "delay=0ms,10ms,20ms,50ms,100ms,200ms,400ms"];
+
+impl Design {
+    /// Turns the axes that have the name of a fault into axes of that fault, unless an application has a variable of
+    /// that name.
+    pub(super) fn name_faults(&mut self, variables: &BTreeSet<String>) -> Result<(), ScenarioError> {
+        for axis in self.vary.iter_mut().filter(|axis| axis.is_one_setting()) {
+            match PlainFault::named(&axis.name).filter(|_| !variables.contains(&axis.name)) {
+                Some(fault) => *axis = axis.as_fault(fault).map_err(|why| ScenarioError::new("", why))?,
+                None => axis.written = None,
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds an axis for each of the four faults that no axis changes yet. They vary in turn.
+    pub(crate) fn vary_faults_in_turn(&mut self) -> Result<(), ScenarioError> {
+        for text in IN_TURN {
+            let axis = Axis::parse(text).map_err(|why| ScenarioError::new("", why))?;
+            if self.vary.iter().flat_map(Axis::paths).all(|it| settings::path_of(it) != settings::path_of(&axis.name)) {
+                self.vary.push(Axis { in_turn: true, ..axis });
+            }
+        }
+        self.exempt_from_swarm();
+        self.name_faults(&BTreeSet::new())
+    }
+
+    /// Makes each cell run what its label says.
+    pub(super) fn exempt_from_swarm(&mut self) {
+        settings::exempt_from_swarm(&mut self.scenario, self.vary.iter().flat_map(Axis::paths));
+    }
+
+    /// Returns the fault that a setting of an axis stands for.
+    pub(crate) fn plain_fault(&self, name: &str) -> Option<PlainFault> {
+        PlainFault::named(name).filter(|_| self.application.as_ref().is_none_or(|grid| !grid.has_variable(name)))
+    }
+
+    /// Returns what the varied faults mean, and the defaults that they have got.
+    pub(crate) fn fault_notes(&self) -> Vec<String> {
+        let mut notes = Vec::new();
+        for (varied, axis) in self.vary.iter().enumerate() {
+            // One end of an axis may have no fault.
+            for end in [0, axis.points.len() - 1] {
+                let points = self.vary.iter().enumerate().map(|(n, it)| &it.points[if n == varied { end } else { 0 }]);
+                let changed = self.changed(points.flat_map(|point| &point.set).collect());
+                for note in changed.into_iter().flat_map(|(_, notes)| notes) {
+                    if !notes.contains(&note) {
+                        notes.push(note);
+                    }
+                }
+            }
+        }
+        notes
+    }
+
+    /// Returns a sentence if an axis makes a fault too rare for the length of a run. It names the highest such rate.
+    pub(crate) fn too_rare(&self, axis: &Axis) -> Option<String> {
+        let scenario: Value = self.scenario(self.cells()?.checked_sub(1)?).ok()?.value().clone();
+        let is_variable = PlainFault::named(&axis.name) != self.plain_fault(&axis.name);
+        let points = axis.points.iter().rev().filter(|_| !is_variable);
+        points
+            .filter_map(|point| point.set.get(&axis.name))
+            .find_map(|it| settings::too_rare(&scenario, &axis.name, it))
+    }
+}
