@@ -38,6 +38,8 @@ pub use seedstorm_base::{distribution, ids, json, rng, time};
 #[doc(inline)]
 pub use seedstorm_campaign::shrink;
 #[doc(inline)]
+pub use seedstorm_cli::cli::{Cluster, simulate};
+#[doc(inline)]
 pub use seedstorm_cli::{cli, report, sweep};
 #[doc(inline)]
 pub use seedstorm_explore as explore;
@@ -46,7 +48,7 @@ pub use seedstorm_history as history;
 #[doc(inline)]
 pub use seedstorm_kernel::{scenario, sim};
 #[doc(inline)]
-pub use seedstorm_model::{explain, fault, process, property, workload};
+pub use seedstorm_model::{explain, fault, process, property, view, workload};
 #[cfg(feature = "kv")]
 #[doc(inline)]
 pub use seedstorm_operations as operations;

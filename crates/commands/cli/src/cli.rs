@@ -7,6 +7,7 @@
 mod check;
 mod first_steps;
 mod help;
+mod scripted;
 
 use std::ffi::OsString;
 use std::process::ExitCode;
@@ -24,6 +25,7 @@ use crate::terminal::console::Console;
 use crate::terminal::error::CliError;
 pub use crate::terminal::exit::Exit;
 use crate::terminal::{heartbeat, interrupt};
+pub use scripted::{Cluster, simulate};
 use seedstorm_campaign::revision;
 use seedstorm_campaign::runner::Runner;
 use seedstorm_campaign::shipped;

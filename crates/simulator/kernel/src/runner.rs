@@ -23,6 +23,8 @@ pub mod setup_mistake;
 pub mod stepwise;
 mod timeouts;
 mod typed;
+#[doc(hidden)]
+pub mod view;
 
 use std::sync::atomic::AtomicBool;
 

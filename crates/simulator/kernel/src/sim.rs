@@ -70,6 +70,8 @@ pub use configs::Configs;
 use draws::InstantDraws;
 use event::Event;
 use faults::Faults;
+#[doc(hidden)]
+pub use inspect::{Condition, LinkCondition};
 use kinds::Kinds;
 pub use measures::availability::{Availability, TimeShare};
 pub use measures::course::Course;

@@ -11,5 +11,6 @@ pub mod orchestrator;
 pub mod process;
 pub mod property;
 pub mod protocol;
+pub mod view;
 pub mod wire_metrics;
 pub mod workload;

@@ -12,6 +12,7 @@ use crate::fault::FaultPlan;
 use crate::orchestrator::Orchestrator;
 use crate::process::{ClusterLayout, Process};
 use crate::property::{ClusterView, Properties};
+use crate::view::{Row, ViewedNode};
 use crate::workload::Workload;
 use seedstorm_base::ids::{NodeId, NodeSet, Voters};
 use seedstorm_base::json;
@@ -263,6 +264,10 @@ pub trait Protocol: 'static {
     fn explain_liveness(_run: &RunRecord<'_, Self::Node>) -> Option<Explanation> {
         None
     }
+
+    /// Adds to the [rows](crate::view) that the cluster view of a report shows of a node, or replaces them. They begin
+    /// as the epoch and the progress in its [`status`](Process::status).
+    fn view_rows(_node: &ViewedNode<'_, Self::Node>, _rows: &mut Vec<Row>) {}
 
     /// Chooses the nodes that must make progress after the heal, out of `candidates`. Returns `None` if these are too
     /// few. The choice may depend on what all nodes have on their disks. By default, it is all candidates, if they

@@ -40,6 +40,7 @@ mod message;
 mod participant_state;
 #[cfg(test)]
 pub(super) mod tests;
+pub(super) mod view_rows;
 mod workload;
 
 use std::fmt;

@@ -34,6 +34,7 @@ mod rounds;
 pub mod swim;
 mod table;
 pub mod topology;
+mod view_rows;
 
 use config::DetectorConfig;
 pub use config::{
@@ -46,6 +47,7 @@ use seedstorm_model::process::{Io, Names, Never, NodeId, NodeStatus, Process, Ra
 use seedstorm_model::property::ClusterView;
 use seedstorm_model::protocol::convergence_bound::on_slowest_clock;
 use seedstorm_model::protocol::{BugInfo, HealedTiming, ParamError, Protocol, Setup, Timeout};
+use seedstorm_model::view::{Row, ViewedNode};
 use seedstorm_model::workload::NoClients;
 use swim::{Swim, SwimHeader, Update};
 
@@ -270,6 +272,10 @@ impl Protocol for Heartbeat {
             core.push(down.swap_remove(rng.below(down.len() as u64) as usize));
         }
         (core.len() >= 2).then(|| core.into_iter().collect())
+    }
+
+    fn view_rows(node: &ViewedNode<'_, Self>, rows: &mut Vec<Row>) {
+        *rows = view_rows::rows(node);
     }
 
     fn explain(run: &RunRecord<'_, Self>) -> Option<Explanation> {

@@ -16,6 +16,8 @@ pub mod heartbeat;
 #[cfg(feature = "kv")]
 pub mod kv;
 #[cfg(feature = "raft")]
+mod log_window;
+#[cfg(feature = "raft")]
 mod losses;
 #[cfg(feature = "all")]
 pub mod multi_paxos;

@@ -60,6 +60,7 @@ use seedstorm_model::process::{Io, MonotonicTime, Names, NodeId, NodeStatus, Pro
 use seedstorm_model::property::ClusterView;
 use seedstorm_model::protocol::convergence_bound::majority_core;
 use seedstorm_model::protocol::{BugInfo, Explorable, HealedTiming, ParamError, Protocol, Setup, Timeout};
+use seedstorm_model::view::{Row, ViewedNode};
 use seedstorm_model::workload::Workload;
 use std::collections::VecDeque;
 
@@ -78,6 +79,7 @@ mod replica;
 mod replication;
 #[cfg(test)]
 mod tests;
+mod view_rows;
 
 pub use bugs::BUGS;
 pub use config::{MultiPaxosConfig, MultiPaxosParams};
@@ -290,6 +292,10 @@ impl<M: Service<Self>> Protocol for MultiPaxos<M> {
 
     fn doubts(config: &MultiPaxosConfig, hop: Span) -> Vec<ParamError> {
         crate::settings::too_short("election_timeout", config.params.election_timeout[1], hop).into_iter().collect()
+    }
+
+    fn view_rows(node: &ViewedNode<'_, Self>, rows: &mut Vec<Row>) {
+        *rows = view_rows::rows(node);
     }
 
     fn explain(run: &RunRecord<'_, Self>) -> Option<Explanation> {

@@ -33,6 +33,7 @@ pub mod check;
 mod explain;
 #[cfg(test)]
 mod tests;
+pub(crate) mod view_rows;
 mod workload;
 
 use std::fmt;
@@ -51,6 +52,7 @@ use seedstorm_model::protocol::convergence_bound::{
 use seedstorm_model::protocol::{
     BugInfo, Bugs, Explorable, HealedTiming, InjectedBug, Needed, ParamError, Protocol, Setup, Timeout,
 };
+use seedstorm_model::view::{Row, ViewedNode};
 pub use workload::{Ask, PaxosWorkload};
 
 /// A value to be decided: the id of the operation that proposed it.
@@ -474,6 +476,10 @@ impl Protocol for Paxos {
             acceptors: setup.layout.nodes().collect(),
             injected_bug: InjectedBug::named(setup.bug),
         })
+    }
+
+    fn view_rows(node: &ViewedNode<'_, Self>, rows: &mut Vec<Row>) {
+        *rows = view_rows::rows(node);
     }
 
     fn explain(run: &RunRecord<'_, Self>) -> Option<Explanation> {

@@ -68,6 +68,7 @@ use seedstorm_model::explain::{Explanation, RunRecord};
 use seedstorm_model::process::{Io, MonotonicTime, Names, NodeId, NodeStatus, Process, RandomSource, Shared, WriteId};
 use seedstorm_model::property::ClusterView;
 use seedstorm_model::protocol::{BugInfo, Explorable, GivenUp, HealedTiming, ParamError, Protocol, Setup, Timeout};
+use seedstorm_model::view::{Row, ViewedNode};
 use seedstorm_model::workload::Workload;
 
 mod adapter;
@@ -99,6 +100,7 @@ mod tests;
 mod transfer;
 mod unsynced;
 mod view;
+mod view_rows;
 mod workload;
 
 pub use crate::sync_policy::SyncPolicy;
@@ -327,6 +329,10 @@ impl<M: Service<Self>> Protocol for Raft<M> {
 
     fn ruled_out(config: &RaftConfig) -> Vec<(&'static str, &'static str)> {
         config.ruled_out()
+    }
+
+    fn view_rows(node: &ViewedNode<'_, Self>, rows: &mut Vec<Row>) {
+        *rows = view_rows::rows(node, node.state.map(|raft| raft.vote));
     }
 
     fn explain(run: &RunRecord<'_, Self>) -> Option<Explanation> {

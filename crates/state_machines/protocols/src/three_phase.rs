@@ -70,6 +70,7 @@ use seedstorm_model::property::ClusterView;
 use seedstorm_model::protocol::{
     BugInfo, Explorable, HealedTiming, InjectedBug, Needed, ParamError, Protocol, Setup, Timeout,
 };
+use seedstorm_model::view::{Row, ViewedNode};
 use termination::Termination;
 
 /// A coordinator or a participant, depending on the node's group.
@@ -206,6 +207,10 @@ impl Protocol for ThreePhase {
     #[cfg(feature = "schema")]
     fn schemas() -> seedstorm_model::protocol::Schemas {
         seedstorm_model::protocol::Schemas::of::<Self::Params, seedstorm_model::protocol::WorkloadParams<Self>>()
+    }
+
+    fn view_rows(node: &ViewedNode<'_, Self>, rows: &mut Vec<Row>) {
+        *rows = crate::commit::view_rows::rows(node, |state, txn| state.precommitted.contains(&txn));
     }
 
     fn explain(run: &RunRecord<'_, Self>) -> Option<Explanation> {

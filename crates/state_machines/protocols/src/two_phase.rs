@@ -59,6 +59,7 @@ use seedstorm_model::explain::{Explanation, RunRecord};
 use seedstorm_model::process::{Io, NodeId, NodeStatus, Process, RandomSource};
 use seedstorm_model::property::ClusterView;
 use seedstorm_model::protocol::{BugInfo, Explorable, HealedTiming, InjectedBug, ParamError, Protocol, Setup, Timeout};
+use seedstorm_model::view::{Row, ViewedNode};
 
 /// Settings, under `params` in a scenario.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -199,6 +200,10 @@ impl Protocol for TwoPhase {
     #[cfg(feature = "schema")]
     fn schemas() -> seedstorm_model::protocol::Schemas {
         seedstorm_model::protocol::Schemas::of::<Self::Params, seedstorm_model::protocol::WorkloadParams<Self>>()
+    }
+
+    fn view_rows(node: &ViewedNode<'_, Self>, rows: &mut Vec<Row>) {
+        *rows = crate::commit::view_rows::rows(node, |_, _| false);
     }
 
     fn explain(run: &RunRecord<'_, Self>) -> Option<Explanation> {

@@ -1,7 +1,7 @@
 //! The data of a run for the script in its page: numbers in columns, and each distinct text once.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{self, Write};
+use std::io::Write;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -40,7 +40,7 @@ impl RecordedRun<'_> {
     /// more, the oldest records are dropped and it is rendered again.
     pub fn render(&self, recorder: &mut Recorder, max_bytes: usize, render: &dyn Fn(&str) -> String) -> String {
         loop {
-            let page = render(&Payload::new(recorder, self).packed().unwrap_or_default());
+            let page = render(&packed(&json::to_string(&Payload::new(recorder, self))));
             let records = recorder.records.len();
             if page.len() < max_bytes || records == 0 {
                 return page;
@@ -218,14 +218,13 @@ impl<'a> Payload<'a> {
             omitted: recorder.records.front().map_or(recorder.records_seen, |(place, _)| *place),
         }
     }
+}
 
-    /// Encodes the data as text: JSON, deflated, in base 64.
-    fn packed(&self) -> io::Result<String> {
-        let mut deflate = DeflateEncoder::new(Vec::new(), Compression::new(3));
-        // In one call: each call has a fixed cost, which many small pieces would add up.
-        deflate.write_all(json::to_string(self).as_bytes())?;
-        Ok(STANDARD.encode(deflate.finish()?))
-    }
+/// Encodes JSON for a page: deflated, and in base 64.
+pub(super) fn packed(json: &str) -> String {
+    let mut deflate = DeflateEncoder::new(Vec::new(), Compression::new(3));
+    // In one call: each call has a fixed cost, which many small pieces would add up. Writing to memory does not fail.
+    STANDARD.encode(deflate.write_all(json.as_bytes()).and_then(|()| deflate.finish()).unwrap_or_default())
 }
 
 /// Returns the lanes: nodes by number, then clients by number.

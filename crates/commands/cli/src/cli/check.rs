@@ -26,6 +26,7 @@ use crate::terminal::test_process::{self, VARIABLE};
 use seedstorm_campaign::campaign::{
     CampaignOptions, CampaignVerdict, Explored, Job, RecheckSample, ScenarioResults, Tally,
 };
+use seedstorm_campaign::runner::Runner;
 use seedstorm_explore as explore;
 
 impl Check {
@@ -62,7 +63,7 @@ impl Check {
     fn expect_to_pass(&self, run: impl FnOnce(&FailureArgs) -> Result<Ended, CliError>) -> ScenarioResults {
         test_process::mark();
         if let Ok(command) = env::var(VARIABLE) {
-            run_instead(&command, self.job());
+            run_instead(&command, self.job().runner);
         }
         let failures = FailureArgs::all_in(folder(), self.shrink_time());
         let results = match failures.check().and_then(|()| run(&failures)).and_then(results_of) {
@@ -120,16 +121,16 @@ fn print_findings(results: &ScenarioResults) {
 }
 
 /// Runs a command of the program instead of the test, and ends the process with its exit code.
-fn run_instead(command: &str, job: &Job<'_>) -> ! {
+pub(super) fn run_instead(command: &str, runner: &dyn Runner) -> ! {
     let words = shlex::split(command).unwrap_or_else(|| panic!("{VARIABLE}: a quote is not closed in {command:?}"));
     let words: Vec<OsString> = ["seedstorm".to_owned()].into_iter().chain(words).map(OsString::from).collect();
     // The harness may have printed the beginning of a line. It captures what `println!` prints.
     let _ = writeln!(io::stdout());
-    std::process::exit(run_command(&words, &[job.runner]).into())
+    std::process::exit(run_command(&words, &[runner]).into())
 }
 
 /// `seedstorm` in cargo's target directory, relative to the current one if possible. Cargo marks its directory.
-fn folder() -> PathBuf {
+pub(super) fn folder() -> PathBuf {
     let program = env::current_exe().unwrap_or_default();
     let target = program.ancestors().find(|folder| folder.join("CACHEDIR.TAG").is_file());
     let folder = target.unwrap_or(Path::new("target")).join("seedstorm");

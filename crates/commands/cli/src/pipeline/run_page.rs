@@ -7,13 +7,15 @@ use super::recording::Recording;
 use super::run_request::{RunRequest, nondeterminism_error};
 use crate::report::run::account_page::AccountPage;
 use crate::report::run::excerpt::{Excerpt, ExcerptRecorder};
-use crate::report::run::page::{Page, Recorder};
+use crate::report::run::page::{Additions, Page, Recorder};
 use crate::report::run::setup::RunSetup;
 use crate::report::run::verdict::RunVerdict;
 use crate::terminal::error::CliError;
+use crate::terminal::interrupt;
 use seedstorm_base::time::Time;
 use seedstorm_campaign::chances::Chance;
 use seedstorm_campaign::diagnosis::SharedRuns;
+use seedstorm_campaign::recording::ClusterRecording;
 use seedstorm_campaign::runner::{RunOptions, RunResult, StateObserver};
 use seedstorm_kernel::sim::{Outcome, Record, RecordKind, Tracer};
 use seedstorm_model::explain::Explanation;
@@ -35,7 +37,7 @@ pub(crate) struct Extras<'a> {
     pub(crate) shared: Option<&'a SharedRuns>,
 }
 
-/// The page of the run that had this outcome. `rerun` runs it again, once at most.
+/// The page of the run that had this outcome. `rerun` runs it again with a tracer, once at most.
 pub(crate) fn page(
     (run, outcome, verdict): (&RunSetup<'_>, &Outcome, &RunVerdict),
     replay: &str,
@@ -92,5 +94,12 @@ fn page_of_events(
     }
     let own = excerpt.map(|recorder| recorder.borrow().excerpt()).unwrap_or_default();
     let page = Page { outcome: &result.outcome, excerpt: recording.map_or(&own, |it| &it.excerpt), ..page };
-    Ok(page.html_with(&mut recorder.borrow_mut(), chances, explanation))
+    let cluster = cluster_recording(run, &recorder.borrow(), &result.outcome);
+    Ok(page.html_with(&mut recorder.borrow_mut(), Additions { chances, explanation, cluster: cluster.as_ref() }))
+}
+
+/// Runs once more for the cluster view, if the nodes are state machines.
+fn cluster_recording(run: &RunSetup<'_>, recorder: &Recorder, outcome: &Outcome) -> Option<ClusterRecording> {
+    let mut viewed = run.runner.typed(run.scenario).ok()?.view(run.scenario, run.plan)?;
+    ClusterRecording::of(&mut *viewed, recorder, outcome, interrupt::stop_flag())
 }

@@ -6,6 +6,7 @@ use super::any_sim::AnySim;
 use super::doubts::Known;
 use super::drive::run_to_end;
 use super::settings::{self, Settings, error_in};
+use super::view::{Viewed, ViewedRun};
 use super::{RunOptions, RunResult, Runner, SimOf, node_params};
 use crate::scenario::{OnViolation, Scenario, ScenarioError, split_workload};
 use crate::sim::{Configs, ProtocolHooks, Setup, Sim};
@@ -52,6 +53,12 @@ pub trait TypedScenario {
         _violation: &Violation,
         _stop: &AtomicBool,
     ) -> Option<Explanation> {
+        None
+    }
+
+    /// The run of a plan before its first event, for the cluster view of its report. Only state machines have one.
+    #[doc(hidden)]
+    fn view(&self, _scenario: &Scenario, _plan: &FaultPlan) -> Option<Box<dyn ViewedRun>> {
         None
     }
 }
@@ -251,6 +258,14 @@ impl<P: Protocol> TypedScenario for ProtocolSetup<P> {
             Some(story) => P::explain_liveness(&record).or(Some(story)),
             None => P::explain(&record),
         }
+    }
+
+    fn view(&self, scenario: &Scenario, plan: &FaultPlan) -> Option<Box<dyn ViewedRun>> {
+        if const { <P::Node as Process>::HAS_SOCKETS || <P::Node as Process>::IS_OPAQUE } {
+            return None;
+        }
+        let sim = Self::for_plan(self.settings.info, scenario, plan).ok()?.into_sim(scenario, plan.clone()).ok()?;
+        Some(Box::new(Viewed::<P> { sim, has_faults: None }))
     }
 }
 

@@ -1,6 +1,9 @@
 //! What callers can see of a run between two steps.
 
+use serde::Serialize;
+
 use super::Sim;
+use super::node::Status;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::Digest;
 use seedstorm_base::time::Time;
@@ -8,6 +11,33 @@ use seedstorm_history::operations::History;
 use seedstorm_model::process::{MonotonicTime, NodeStatus, Process};
 use seedstorm_model::property::{ClusterView, Phase, Properties, Violation};
 use seedstorm_model::workload::Workload;
+
+/// Whether a node is running.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Condition {
+    /// It has not booted yet.
+    NotStarted,
+    /// It is running.
+    Up,
+    /// It keeps its memory, but takes no turns.
+    Paused,
+    /// It has crashed, and may restart.
+    Down,
+    /// It was retired or has refused to run, and never restarts.
+    Stopped,
+}
+
+/// What happens to the messages in one direction of a link.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LinkCondition {
+    /// They can pass.
+    Open,
+    /// A partition drops them.
+    Cut,
+    /// They are held until the fault ends.
+    Clogged,
+}
 
 impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     /// The current true time.
@@ -45,6 +75,31 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     #[must_use]
     pub fn condition(&self, node: NodeId) -> String {
         self.nodes.0[node.index()].condition()
+    }
+
+    pub(crate) fn condition_of(&self, node: NodeId) -> Condition {
+        let slot = &self.nodes.0[node.index()];
+        match slot.status {
+            Status::NotStarted => Condition::NotStarted,
+            Status::Up if slot.is_paused() => Condition::Paused,
+            Status::Up => Condition::Up,
+            Status::Down => Condition::Down,
+            Status::Removed => Condition::Stopped,
+        }
+    }
+
+    pub(crate) fn config_of(&self, node: NodeId) -> &P::Config {
+        self.configs.numbered(self.nodes.0[node.index()].config)
+    }
+
+    pub(crate) fn link(&self, from: NodeId, to: NodeId) -> LinkCondition {
+        if self.network.is_cut(Some(from), Some(to)) {
+            LinkCondition::Cut
+        } else if self.network.clogged_by(Some(from), Some(to)).is_some() {
+            LinkCondition::Clogged
+        } else {
+            LinkCondition::Open
+        }
     }
 
     /// How many times a node has booted.

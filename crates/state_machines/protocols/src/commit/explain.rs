@@ -6,7 +6,8 @@ use super::{CommitNode, Fact, Outcome, Txn};
 use crate::narration::{EMPTY, MAX_ROWS, add_drops, add_first_crash, conclude, list};
 use seedstorm_base::ids::NodeId;
 use seedstorm_model::explain::{Explanation, RunRecord, StateTable};
-use transaction::{Transaction, verb};
+use transaction::Transaction;
+pub(super) use transaction::verb;
 
 pub(crate) fn explain<P: CommitNode>(run: &RunRecord<'_, P>) -> Explanation {
     let mut explanation = Explanation::default();

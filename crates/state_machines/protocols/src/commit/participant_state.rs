@@ -21,6 +21,11 @@ pub struct ParticipantState {
 }
 
 impl ParticipantState {
+    /// Whether it will never vote yes on a transaction.
+    pub(crate) fn has_dropped(&self, txn: Txn) -> bool {
+        self.dropped.contains(&txn)
+    }
+
     fn lock(&mut self, txn: Txn, changes: &[Change]) {
         self.locks.extend(changes.iter().map(|&(account, _)| (account, txn)));
     }

@@ -4,7 +4,7 @@ use std::marker::PhantomData;
 
 use super::check::AllOfAdapter;
 use super::explain;
-use super::{Fact, LeaseGuard, Raft, RaftConfig, RaftParams, RaftReplica, RaftWorkload, Request, heal};
+use super::{Fact, LeaseGuard, Raft, RaftConfig, RaftParams, RaftReplica, RaftWorkload, Request, heal, view_rows};
 use crate::kv::Store;
 use seedstorm_base::ids::{NodeSet, Voters};
 use seedstorm_base::time::Span;
@@ -12,6 +12,7 @@ use seedstorm_model::explain::{Explanation, RunRecord};
 use seedstorm_model::process::RandomSource;
 use seedstorm_model::property::ClusterView;
 use seedstorm_model::protocol::{BugInfo, HealedTiming, ParamError, Protocol, Setup};
+use seedstorm_model::view::{Row, ViewedNode};
 use seedstorm_model::workload::Workload;
 
 /// A node that another crate's Raft runs on. [`Adapted`] makes a protocol of it.
@@ -75,6 +76,10 @@ impl<N: RaftAdapter> Protocol for Adapted<N> {
             return Err(ParamError::new(field, "only the built-in Raft has this setting; omit it"));
         }
         RaftConfig::new(setup)
+    }
+
+    fn view_rows(node: &ViewedNode<'_, N>, rows: &mut Vec<Row>) {
+        *rows = view_rows::rows(node, None);
     }
 
     fn explain(run: &RunRecord<'_, N>) -> Option<Explanation> {

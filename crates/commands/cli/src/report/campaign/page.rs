@@ -81,7 +81,7 @@ fn finding(finding: &Finding, scenario: &ScenarioResults, locate: Locate<'_>) ->
     let mut html = format!("<div class=\"finding\"><h3 class=\"bad\">{}, in {often}</h3>\n", Escaped(finding.title()));
     if let Some(explanation) = finding.explanation() {
         html += &format!("<p class=\"dim\">This is what happened with {}:</p>\n", finding.cheapest.name());
-        html += &explanation::html(explanation);
+        html += &explanation::html(explanation, None);
     }
     html += "<dl>\n";
     html.extend(finding.answer().map(answer_page::summary));

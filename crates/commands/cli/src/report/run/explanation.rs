@@ -2,6 +2,7 @@
 
 use crate::report::html::Escaped;
 use crate::report::terminal::{Table, TextReport, TextStyle, clipped};
+use seedstorm_base::time::Time;
 use seedstorm_model::explain::{Explanation, Sentence, StateTable};
 
 /// The styles of [`html`].
@@ -62,11 +63,16 @@ fn add_parts(out: &mut TextReport, sentences: &[Sentence], table: Option<&StateT
     gap(out);
 }
 
-/// Returns the sentences and the table as a section of a page.
-pub(in crate::report) fn html(explanation: &Explanation) -> String {
+/// Returns the sentences and the table as a section of a page. With the instant of the violation, each sentence links
+/// to its own instant, or else to that one.
+pub(in crate::report) fn html(explanation: &Explanation, violated_at: Option<Time>) -> String {
     let mut html = String::from("<section class=\"explanation\" aria-label=\"Explanation\">\n<ol>\n");
     for sentence in explanation.sentences() {
-        html += &format!("<li>{}</li>\n", Escaped(&sentence.text));
+        let text = Escaped(&sentence.text);
+        html += &match violated_at {
+            Some(end) => format!("<li><a href=\"#t={}\">{text}</a></li>\n", sentence.at.unwrap_or(end)),
+            None => format!("<li>{text}</li>\n"),
+        };
     }
     html += "</ol>\n";
     if let Some(table) = explanation.table() {
@@ -101,8 +107,8 @@ mod tests {
             let rows = vec![Vec::new(), vec![hostile.to_owned(); 3]];
             explanation.set_table(StateTable { rows, ..StateTable::new(hostile, columns) });
             assert!(!text(&explanation, 80).contains('\u{1b}'));
-            assert!(!html(&explanation).contains("<script>"));
-            assert_eq!(html(&explanation).matches("<td>").count(), 2 * columns.len());
+            assert!(!html(&explanation, None).contains("<script>"));
+            assert_eq!(html(&explanation, None).matches("<td>").count(), 2 * columns.len());
         }
     }
 

@@ -1,7 +1,8 @@
 //! The HTML page of a run: one self-contained file that shows what happened, when, and what caused it.
 //!
 //! The text is plain HTML: the verdict, the evidence, the events leading to a violation, and the complete text report.
-//! A script draws the rest from what [`Recorder`] recorded: a space-time diagram with a lane for each node and client,
+//! A script draws the rest: the cluster view, which plays the run, and from what [`Recorder`] recorded a
+//! space-time diagram with a lane for each node and client,
 //! messages as arrows between lanes, faults as bands, terms as colours, and client operations as bars. It also shows
 //! the state of each node at any instant. The causal past of an event follows Lamport's happened-before relation
 //! (*Time, Clocks, and the Ordering of Events*, 1978): earlier events of the same node or client, the sending of
@@ -19,9 +20,9 @@ use crate::report::html::{Escaped, THEME, filled};
 use crate::report::phrases;
 use crate::report::terminal::TextFormat;
 use seedstorm_campaign::chances::Chance;
-use seedstorm_campaign::recording::RecordedRun;
 #[doc(inline)]
 pub use seedstorm_campaign::recording::Recorder;
+use seedstorm_campaign::recording::{ClusterRecording, RecordedRun};
 use seedstorm_kernel::sim::Outcome;
 use seedstorm_model::explain::Explanation;
 use seedstorm_model::process::ClusterLayout;
@@ -49,22 +50,26 @@ pub struct Page<'a> {
     pub save_command: Option<&'a str>,
 }
 
+/// What a page can have besides the run.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Additions<'a> {
+    pub(crate) chances: &'a [Chance],
+    pub(crate) explanation: Option<&'a Explanation>,
+    pub(crate) cluster: Option<&'a ClusterRecording>,
+}
+
 impl Page<'_> {
     /// Returns the HTML file. The oldest records are dropped if it would be too large.
     #[must_use]
     pub fn html(&self, recorder: &mut Recorder) -> String {
-        self.html_with(recorder, &[], None)
+        self.html_with(recorder, Additions::default())
     }
 
-    pub(crate) fn html_with(
-        &self,
-        recorder: &mut Recorder,
-        chances: &[Chance],
-        explanation: Option<&Explanation>,
-    ) -> String {
+    pub(crate) fn html_with(&self, recorder: &mut Recorder, additions: Additions<'_>) -> String {
         let Self { layout, outcome, replay, run, .. } = *self;
         let recorded = RecordedRun { layout, outcome, leader: run.runner.leader(), replay };
-        recorded.render(recorder, MAX_PAGE_BYTES, &|packed| self.filled(packed, chances, explanation))
+        let cluster = additions.cluster.map(ClusterRecording::packed).unwrap_or_default();
+        recorded.render(recorder, MAX_PAGE_BYTES, &|run| self.filled([run, &cluster], additions))
     }
 
     /// The parts that the report of programs has too. `title` replaces the name of the violated property.
@@ -80,15 +85,17 @@ impl Page<'_> {
         ]
     }
 
-    fn filled(&self, packed: &str, chances: &[Chance], explanation: Option<&Explanation>) -> String {
+    fn filled(&self, [run, cluster]: [&str; 2], Additions { chances, explanation, .. }: Additions<'_>) -> String {
         let mut parts = self.common_parts(chances, None);
+        let end = self.outcome.violation.as_ref().map_or(self.outcome.ended_at, |violation| violation.at);
         parts.extend([
             ("evidence", write_to_string(|page| self.write_evidence(page))),
-            ("style", [THEME, include_str!("page/page.css"), chance_chart::STYLE, explanation::STYLE].concat()),
-            ("explanation", explanation.map(explanation::html).unwrap_or_default()),
+            ("style", STYLE.concat()),
+            ("explanation", explanation.map(|it| explanation::html(it, Some(end))).unwrap_or_default()),
             ("excerpt", write_to_string(|page| self.write_excerpt(page))),
             ("names", Escaped(serde_json::Value::from(self.run.names().0)).to_string()),
-            ("run", packed.to_owned()),
+            ("run", run.to_owned()),
+            ("cluster", cluster.to_owned()),
             ("script", SCRIPT.concat()),
         ]);
         filled(include_str!("page/page.html"), &parts)
@@ -160,14 +167,20 @@ impl Page<'_> {
     }
 }
 
+const STYLE: [&str; 5] =
+    [THEME, include_str!("page/page.css"), chance_chart::STYLE, explanation::STYLE, include_str!("page/cluster.css")];
+
 /// The parts of the script, in order.
-const SCRIPT: [&str; 7] = [
+const SCRIPT: [&str; 10] = [
     include_str!("page/model.js"),
     include_str!("page/labels.js"),
     include_str!("page/messages.js"),
     include_str!("page/diagram.js"),
     include_str!("page/course.js"),
     include_str!("page/panels.js"),
+    include_str!("page/cluster.js"),
+    include_str!("page/network.js"),
+    include_str!("page/player.js"),
     include_str!("page/main.js"),
 ];
 

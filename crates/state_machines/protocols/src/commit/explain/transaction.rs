@@ -26,7 +26,7 @@ pub(super) struct Decision {
     leads: bool,
 }
 
-pub(super) fn verb(outcome: Outcome) -> &'static str {
+pub(in crate::commit) fn verb(outcome: Outcome) -> &'static str {
     match outcome {
         Outcome::Commit => "commit",
         Outcome::Abort => "abort",

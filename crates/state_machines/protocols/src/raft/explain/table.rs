@@ -2,7 +2,7 @@
 
 use super::Node;
 use crate::narration::{EMPTY, cluster_rows, number, role};
-use crate::raft::{Fact, Index, Log, LogEntry, Position, Term};
+use crate::raft::{Fact, Index, Log, LogEntry, Position, Term, view_rows};
 use seedstorm_base::ids::{NodeId, Voters};
 use seedstorm_model::explain::{RunRecord, StateTable};
 use seedstorm_model::property::EventContext;
@@ -31,7 +31,7 @@ pub(super) fn named_commit<P: Node>(run: &RunRecord<'_, P>) -> Option<Commit> {
 
 /// The log in a node's memory, or on its disk while it is down.
 pub(super) fn log_of<'a, P: Node>(run: &RunRecord<'a, P>, node: NodeId) -> &'a Log<P::Entry> {
-    run.nodes.get(node).map_or(P::raft_disk(run.nodes.disk(node)).log, |view| view.state.raft().log)
+    view_rows::log_of(run.nodes, node)
 }
 
 fn term_of<P: Node>(run: &RunRecord<'_, P>, node: NodeId) -> Term {

@@ -1,4 +1,4 @@
-// Entry point: connects the controls of the page with the diagram and the panels.
+// Entry point: connects the controls of the page with the cluster view, the diagram and the panels.
 
 async function main() {
   const run = new Run(await read_payload());
@@ -10,6 +10,9 @@ async function main() {
   const diagram = new Diagram(run, canvas, state), overview = new Overview(run, strip, diagram), course = new Course(run, by_id("course"), diagram);
   const states = new StatePanel(run, state, go), events = new EventsPanel(run, state, go);
 
+  const cluster = by_id("cluster-data").textContent;
+  const player = cluster === "" ? null : new Player(run, state, go, new Cluster(run, state, go, await unpack(cluster)));
+
   let due = false;
   /** Schedules one redraw for the next frame, however often it is called. */
   function redraw() {
@@ -19,7 +22,8 @@ async function main() {
   }
 
   /** Moves the cursor to a record, an instant or a lane. */
-  function go({ record, at, lane }, follow = true) {
+  function go({ record, at, lane, is_played }, follow = true) {
+    if (!is_played) player?.pause();
     if (record !== undefined) state.record = record;
     if (state.record >= 0 && at === undefined && record !== undefined) {
       state.at = run.at[state.record];
@@ -40,7 +44,9 @@ async function main() {
     by_id("at").textContent = `${format_instant(state.at)}${name ? ` on ${name}` : ""}`;
     by_id("command").textContent = `${run.replay} --until ${format_instant(state.at)}${is_node ? ` --node ${name}` : ""}`;
     const hash = `#t=${format_instant(state.at)}${name ? `&n=${name}` : ""}${state.record >= 0 ? `&r=${run.place[state.record] + 1}` : ""}`;
-    if (location.hash !== hash) history.replaceState(null, "", hash);
+    // Browsers limit how often a page may change its address.
+    if (location.hash !== hash && !player?.is_playing) history.replaceState(null, "", hash);
+    player?.draw();
     states.draw();
     events.follow(false);
     redraw();

@@ -2,12 +2,16 @@
 
 const by_id = (id) => document.getElementById(id);
 
-/** Decodes the payload: deflated JSON in base 64. Lanes get the names of their nodes, and keep `n3` as their id. */
-async function read_payload() {
-  const text = by_id("run").textContent;
+/** Decodes deflated JSON in base 64. */
+async function unpack(text) {
   const bytes = Uint8Array.from(atob(text), (c) => c.charCodeAt(0));
   const stream = new Blob([bytes]).stream().pipeThrough(new DecompressionStream("deflate-raw"));
-  const payload = JSON.parse(await new Response(stream).text());
+  return JSON.parse(await new Response(stream).text());
+}
+
+/** Decodes the payload. Lanes get the names of their nodes, and keep `n3` as their id. */
+async function read_payload() {
+  const payload = await unpack(by_id("run").textContent);
   const names = JSON.parse(by_id("names").value);
   for (const lane of payload.lanes) [lane.id, lane.name] = [lane.name, (lane.is_client ? null : names[lane.name.slice(1)]) ?? lane.name];
   return payload;

@@ -1,0 +1,124 @@
+// The cluster view: all nodes at the cursor, with the rows that their protocol gives them. It knows no protocol.
+
+const MOST_NODES = 9;
+
+/** The bits of a cell's flags, with their classes and their meanings. */
+const CELL_FLAGS = [["final", "committed or decided"], ["unsynced", "not on the disk"], ["wrong", "a false belief"], ["marked", "part of the violation"]];
+
+const CONDITIONS = { not_started: "not started", paused: "paused", down: "down", stopped: "stopped for good" };
+
+/** Creates an element with these classes and children. Strings become text. */
+function element(tag, className, ...children) {
+  const made = Object.assign(document.createElement(tag), { className });
+  made.append(...children);
+  return made;
+}
+
+/** The number of sorted values that are at most `value`. */
+function count_until(sorted, value) {
+  let [low, high] = [0, sorted.length];
+  while (low < high) { const middle = (low + high) >> 1; if (sorted[middle] <= value) low = middle + 1; else high = middle; }
+  return low;
+}
+
+class Cluster {
+  constructor(run, state, go, { from, parts, nodes, panic }) {
+    Object.assign(this, { run, state, go, parts, frames: nodes, panic });
+    this.times = nodes.map((frames) => { let at = 0; return frames.map(([since]) => (at += since)); });
+    // Messages are known only from the first record after the omitted ones.
+    this.from = Math.max(from, run.omitted > 0 ? run.at[run.place.findIndex((place) => place >= run.omitted)] ?? run.end : 0);
+    this.network = new Network(run, by_id("network"));
+    this.choose(this.first_choice());
+    by_id("cluster").hidden = false;
+    by_id("nodes-menu").hidden = nodes.length <= MOST_NODES;
+    const set = (lane, on) => this.choose(on ? [...this.shown, lane] : this.shown.filter((other) => other !== lane));
+    const item = (_, lane) => ({ label: run.lane_name(lane), group: run.lanes[lane].group, get: () => this.shown.includes(lane), set: (on) => set(lane, on) });
+    menu(by_id("chosen-nodes"), nodes.map(item), () => this.draw());
+    this.sentences = [...document.querySelectorAll(".explanation li a")].map((link) => ({ link, at: parse_instant(link.hash.slice(3)) }));
+  }
+
+  /** The nodes of the violation. If there is room, the nodes that they last exchanged messages with follow. */
+  first_choice() {
+    const { run } = this, involved = new Set(run.violation?.lanes), chosen = new Set(involved);
+    for (let i = run.records_until(run.violation?.at ?? -1) - 1; i >= 0 && chosen.size < MOST_NODES; i--) {
+      if (involved.has(run.lane[i]) && this.frames[run.peer[i]]) chosen.add(run.peer[i]);
+    }
+    this.frames.forEach((_, lane) => chosen.add(lane));
+    return [...chosen].slice(0, MOST_NODES);
+  }
+
+  choose(lanes) {
+    this.shown = [...new Set(lanes)].sort((a, b) => a - b);
+    this.changes = null;
+  }
+
+  /** The instants at which a shown node changes. */
+  change_times() {
+    return (this.changes ??= Float64Array.from(this.shown.flatMap((lane) => this.times[lane])).sort());
+  }
+
+  /** A node at an instant: its condition, role, epoch, links and rows. */
+  node_at(lane, at) {
+    const frame = Math.max(0, count_until(this.times[lane], at) - 1);
+    const [header, ...rows] = this.frames[lane][frame][1].map((part) => JSON.parse(this.parts[part]));
+    const { violation } = this.run, is_violating = violation !== null && at >= violation.at && violation.lanes.includes(lane);
+    return { ...header, rows, lane, frame, is_violating, colour: this.colour(header.epoch) };
+  }
+
+  colour(epoch) { return this.run.term_colours.get(epoch) ?? "var(--down)"; }
+
+  draw() {
+    const { run, state: { at } } = this, is_recorded = at >= this.from;
+    const nodes = is_recorded ? this.shown.filter((lane) => this.frames[lane].length > 0).map((lane) => this.node_at(lane, at)) : [];
+    const is_violated = run.violation !== null && at >= run.violation.at;
+    by_id("cluster").classList.toggle("violated", is_violated);
+    by_id("cluster-note").textContent = this.note(at);
+    const key = `${is_violated} ${nodes.map(({ lane, frame }) => `${lane}:${frame}`)}`;
+    if (key !== this.key) this.draw_table(nodes);
+    this.key = key;
+    by_id("traffic").replaceChildren(...this.network.draw(nodes, at));
+    const latest = this.sentences.findLast((sentence) => sentence.at <= at)?.at;
+    for (const { link, at } of this.sentences) link.parentElement.classList.toggle("current", at === latest);
+  }
+
+  note(at) {
+    const notes = [];
+    if (this.from > 0) notes.push(`Only the part from ${format_seconds(this.from)} to ${format_seconds(this.run.end)} can be played.`);
+    if (at < this.from) notes.push("To see this instant, add --report to the command below the diagram.");
+    if (this.panic) notes.push(`From ${format_seconds(this.panic[1])} on, nodes show only their status, because the protocol's view_rows panicked at ${this.panic[0]}`);
+    return notes.join(" ");
+  }
+
+  draw_table(nodes) {
+    // Columns stay once they have been seen, so that the table does not jump while it plays.
+    this.labels = [...new Set([...(this.labels ?? []), ...nodes.flatMap(({ rows }) => rows.map(([label]) => label))])].slice(-24);
+    this.flags ??= 0;
+    const heads = ["node", ...this.labels].map((label) => element("th", "", label));
+    by_id("nodes").replaceChildren(element("tr", "heads", ...heads), ...nodes.map((node) => this.table_row(node)));
+    const used = CELL_FLAGS.filter((_, bit) => this.flags >> bit & 1);
+    by_id("cell-legend").replaceChildren(...used.map(([name, meaning]) => element("span", "", element("span", `cell box ${name}`), meaning)));
+  }
+
+  table_row({ lane, condition, role, rows, is_violating }) {
+    const about = [role, CONDITIONS[condition]].filter((word) => word).join(", ");
+    const name = element("th", "", element("b", "", this.run.lane_name(lane)), " ", element("span", "role", about));
+    const field = (label) => {
+      const cells = rows.filter((row) => row[0] === label).flatMap((row) => row[1]);
+      const made = element("td", "", ...cells.map((cell) => this.cell(cell, cells.length > 1)));
+      made.dataset.label = label;
+      return made;
+    };
+    const row = element("tr", `${condition}${is_violating ? " violating" : ""}`, name, ...this.labels.map(field));
+    row.addEventListener("click", () => this.go({ lane }));
+    return row;
+  }
+
+  cell([text, caption, epoch, flags], is_one_of_many) {
+    this.flags |= flags;
+    const classes = CELL_FLAGS.filter((_, bit) => flags >> bit & 1).map(([name]) => name);
+    if (flags > 0 || epoch !== null || caption !== "" || is_one_of_many) classes.push(text === "" ? "box empty" : "box");
+    const made = element("span", `cell ${classes.join(" ")}`, text);
+    if (epoch !== null) made.style.setProperty("--own", this.colour(epoch));
+    return caption === "" ? made : element("span", "captioned", element("small", "", caption), made);
+  }
+}

@@ -1,0 +1,113 @@
+// The picture in the cluster view: the nodes in a ring, their cut links, and the messages between them.
+
+const RING_RADIUS = 100, NODE_RADIUS = 21;
+const MOST_MESSAGES = 200, MOST_LABELLED = 8, MOST_LISTED = 6;
+
+/** Creates an SVG element with these attributes and this text. */
+function shape(tag, attributes, text = "") {
+  const made = document.createElementNS("http://www.w3.org/2000/svg", tag);
+  for (const [name, value] of Object.entries(attributes)) made.setAttribute(name, value);
+  made.textContent = text;
+  return made;
+}
+
+const line_between = ([x1, y1], [x2, y2], name) => shape("line", { x1, y1, x2, y2, class: name });
+const text_at = ([x, y], name, text) => shape("text", { x, y, class: name }, text);
+const point_between = ([x1, y1], [x2, y2], share) => [x1 + (x2 - x1) * share, y1 + (y2 - y1) * share];
+
+/** An arrowhead at a point, in the direction from `a` to `b`. */
+function arrowhead([x, y], [a, b], name) {
+  const angle = (Math.atan2(b[1] - a[1], b[0] - a[0]) * 180) / Math.PI;
+  return shape("path", { d: "M6 0L-5 5L-5 -5Z", transform: `translate(${x} ${y}) rotate(${angle})`, class: name });
+}
+
+class Network {
+  constructor(run, svg) {
+    Object.assign(this, { run, svg });
+    const { from, to } = run.messages, [lost, cut, dropped] = ["lost", "cut", "dropped"].map((name) => run.code(name));
+    this.sent = Float64Array.from(from, (i) => run.at[i]);
+    this.is_lost = (i) => run.what[i] === lost || run.what[i] === cut || (run.what[i + 1] === dropped && run.sending[i + 1] === i);
+    const latencies = this.sent.map((sent, k) => (to[k] < 0 ? 0 : run.at[to[k]] - sent)).filter((latency) => latency > 0).sort();
+    this.usual_latency = latencies[latencies.length >> 1] ?? 1e6;
+  }
+
+  /** The messages that are in flight or arrive at an instant, and those that were just lost, the latest first. */
+  messages_at(at) {
+    const { run, sent, usual_latency } = this, { from, to } = run.messages, found = [];
+    // A loss takes no time, so it stays visible for a while.
+    const lingers = 2 * usual_latency, earliest = at - run.longest_latency - lingers;
+    for (let k = count_until(sent, at) - 1; k >= 0 && sent[k] >= earliest; k--) {
+      const is_open = to[k] < 0, ends = is_open ? sent[k] + 2 * Math.max(usual_latency, run.end - sent[k]) : run.at[to[k]];
+      const is_lost = !is_open && ends <= at && this.is_lost(to[k]);
+      if (at > ends + (is_lost ? lingers : 0)) continue;
+      const share = is_lost ? 0.5 : ends === sent[k] ? 1 : (at - sent[k]) / (ends - sent[k]);
+      found.push({ sender: run.lane[from[k]], receiver: run.peer[from[k]], text: run.detail(from[k]), share, is_lost });
+    }
+    return found;
+  }
+
+  /** Draws these nodes at an instant. Returns a list item for each of the first messages. */
+  draw(nodes, at) {
+    const angle = (k) => (2 * Math.PI * k) / nodes.length, radius = nodes.length > 1 ? RING_RADIUS : 0;
+    const places = new Map(nodes.map(({ lane }, k) => [lane, [radius * Math.sin(angle(k)), -radius * Math.cos(angle(k))]]));
+    const is_shown = ({ sender, receiver }) => places.has(sender) || places.has(receiver);
+    const messages = this.messages_at(at).filter(is_shown), is_labelled = messages.length <= MOST_LABELLED;
+    const links = nodes.flatMap((a, k) => nodes.slice(k + 1).flatMap((b) => this.link(a, b, places)));
+    const flights = messages.slice(0, MOST_MESSAGES).flatMap((message) => this.flight(message, places, is_labelled));
+    this.svg.replaceChildren(...links, ...nodes.map((node) => this.node(node, places.get(node.lane))), ...flights);
+    return this.list(nodes, messages);
+  }
+
+  /** The ends of the way between two lanes, at the rims of their nodes. Clients and hidden nodes are outside the ring. */
+  way(sender, receiver, places) {
+    const beside = ([x, y]) => (x === 0 && y === 0 ? [90, 0] : [x * 1.3 - y * 0.55, y * 1.3 + x * 0.55]);
+    const [a, b] = [places.get(sender) ?? beside(places.get(receiver)), places.get(receiver) ?? beside(places.get(sender))];
+    const rim = (NODE_RADIUS + 6) / Math.max(4 * NODE_RADIUS, Math.hypot(b[0] - a[0], b[1] - a[1]));
+    return [point_between(a, b, rim), point_between(a, b, 1 - rim)];
+  }
+
+  /** A link. If only one direction is cut or clogged, an arrowhead points in that direction. */
+  link(a, b, places) {
+    const way = this.way(a.lane, b.lane, places), shapes = [];
+    for (const name of ["clogged", "cut"]) {
+      const [there, back] = [a[name].includes(b.lane), b[name].includes(a.lane)], ends = there ? way : way.toReversed();
+      if (there || back) shapes.push(line_between(...way, name));
+      if (there !== back) shapes.push(arrowhead(point_between(...ends, 0.85), ends, `${name} head`));
+    }
+    return shapes.length > 0 ? shapes : [line_between(...way, "open")];
+  }
+
+  node({ lane, condition, role, colour, is_violating }, [x, y]) {
+    const is_leader = role !== "" && role === this.run.leader_role;
+    const group = shape("g", { transform: `translate(${x} ${y})`, class: `node ${condition}${is_leader ? " leader" : ""}` });
+    group.style.setProperty("--own", colour);
+    if (is_violating) group.append(shape("circle", { r: NODE_RADIUS + 5, class: "violating" }));
+    const about = text_at([0, y < -1 ? -NODE_RADIUS - 13 : NODE_RADIUS + 14], "about", CONDITIONS[condition] ?? role);
+    group.append(shape("circle", { r: NODE_RADIUS }), text_at([0, 0], "name", this.run.lane_name(lane)), about);
+    return group;
+  }
+
+  flight({ sender, receiver, text, share, is_lost }, places, is_labelled) {
+    if (sender === receiver) return [];
+    const way = this.way(sender, receiver, places), [x, y] = point_between(...way, share), name = is_lost ? "lost" : "message";
+    const mark = is_lost ? text_at([x, y], "lost cross", "✕") : arrowhead([x, y], way, "message head");
+    const outsider = [sender, receiver].find((lane) => !places.has(lane));
+    const label = outsider === undefined ? kind_of(text) : this.run.lane_name(outsider);
+    return [line_between(way[0], [x, y], name), mark, ...(is_labelled ? [text_at([x, y - 12], `${name} label`, label.slice(0, 24))] : [])];
+  }
+
+  /** Says in words which links are cut, and what the messages are. Arrivals and losses come first. */
+  list(nodes, messages) {
+    const name = (lane) => this.run.lane_name(lane) || "another node", items = [];
+    for (const kind of ["cut", "clogged"]) {
+      const links = nodes.filter((node) => node[kind].length > 0).map((node) => `${name(node.lane)} → ${node[kind].slice(0, MOST_NODES).map(name).join(" ")}`);
+      if (links.length > 0) items.push(element("li", kind, `${kind}: ${links.join(", ")}`));
+    }
+    const fate = ({ share, is_lost }) => (is_lost ? "lost" : share === 1 ? "arrives" : "in flight");
+    for (const message of messages.toSorted((a, b) => (fate(a) === "in flight") - (fate(b) === "in flight")).slice(0, MOST_LISTED)) {
+      items.push(element("li", message.is_lost ? "lost" : "", `${name(message.sender)} → ${name(message.receiver)} ${fate(message)}: ${message.text.slice(0, 300)}`));
+    }
+    if (messages.length > MOST_LISTED) items.push(element("li", "dim", `and ${count(messages.length - MOST_LISTED)} more`));
+    return items;
+  }
+}

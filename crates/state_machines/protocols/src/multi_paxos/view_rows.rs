@@ -1,0 +1,42 @@
+//! What the cluster view shows of a node that runs Multi-Paxos: its promise and its log.
+
+use super::{Command, MultiPaxos, Slot};
+use crate::log_window::log_window;
+use crate::paxos::view_rows::promise;
+use crate::replicated::StateMachine;
+use seedstorm_base::ids::NodeId;
+use seedstorm_model::view::{Cell, Row, ViewedNode};
+
+const SLOTS_SHOWN: u64 = 6;
+
+/// A node that is down is shown as its disk has it.
+pub(super) fn rows<M: StateMachine>(it: &ViewedNode<'_, MultiPaxos<M>>) -> Vec<Row> {
+    let log_of = |node| it.nodes.get(node).map_or(&it.nodes.disk(node).log, |view| &view.state.log);
+    let (disk, log) = (it.disk, log_of(it.node));
+    let (promised, decided) = it.state.map_or((disk.promised, disk.decided), |state| (state.promised, state.decided));
+    let violated: Option<Slot> = it.evidence("slot").or(it.evidence("index")).and_then(|slot| slot.parse().ok());
+    let entry = |slot: Slot| {
+        let cell = log.get(slot).map_or_else(Cell::default, |accepted| {
+            let command = match &*accepted.command {
+                Command::Noop => "no-op".to_owned(),
+                Command::Client(id, _) => id.to_string(),
+            };
+            // A command that was only learned has no ballot.
+            let ballot = Some(accepted.ballot).filter(|ballot| ballot.round > 0);
+            Cell {
+                epoch: ballot.map(|ballot| ballot.round),
+                is_final: slot <= decided,
+                is_unsynced: disk.log.get(slot) != Some(accepted),
+                ..Cell::new(ballot.map_or(format!("{command}\nlearned"), |ballot| format!("{command}\n{ballot:?}")))
+            }
+        });
+        Cell { caption: slot.to_string(), is_marked: violated == Some(slot), ..cell }
+    };
+    let longest = (0..it.nodes.count()).map(|node| log_of(NodeId(node)).last()).max();
+    vec![
+        promise(promised, disk.promised, violated.is_none() && it.is_in_evidence()),
+        Row::value("decided", decided),
+        Row::value("last", log.last()),
+        Row::new("log (request and ballot)", log_window(longest.unwrap_or(0), violated, SLOTS_SHOWN).map(entry)),
+    ]
+}
