@@ -37,7 +37,11 @@ fn plausible(number: u64) -> Value {
     let (timeout, nodes) = (Span::ms(pick(rng, &[50, 150, 150, 500])), pick(rng, &[3, 4, 5, 7]));
     let elections = json!({ "election_timeout": [timeout, timeout.times(2)], "heartbeat": Span(timeout.0 / 3) });
     let banks = json!({ "coordinator": pick(rng, &[1, 2]), "participant": nodes - 1 });
-    let detectors = [json!({ "active": { "timeout": timeout } }), json!({ "passive": { "shift": timeout } })];
+    let detectors = [
+        json!({ "active": { "timeout": timeout } }),
+        json!({ "passive": { "shift": timeout } }),
+        json!({ "swim": { "period": timeout, "timeout": Span(timeout.0 / 3) } }),
+    ];
     let protocols = [
         json!({ "protocol": "raft", "nodes": nodes, "params": elections }),
         json!({ "protocol": "multi_paxos", "nodes": nodes, "params": elections }),
@@ -81,6 +85,23 @@ fn correct_code_holds_or_a_timeout_is_named() {
     }
     println!("of {all} scenarios, {derived} got a shorter settle_delay, and {named} failed with a named timeout");
     assert!(derived > 0 && named > 0 && named < all / 3, "{derived} and {named} of {all}");
+}
+
+#[test]
+fn only_a_run_that_does_not_recover_gets_a_shorter_delay() {
+    let text = r#"{ "seedstorm": 1, "protocol": "raft", "nodes": 3, "run_for": "1s", "workload": { "clients": 1 },
+        "network": { "latency": { "exponential": { "mean": "30ms" } } } }"#;
+    let document = Document::parse(text).unwrap();
+    let runner = runner_for(BUILT_IN, &document).unwrap();
+    let is_shortened = |seed: u64| {
+        let (mut scenario, plan) = prepare(runner, &document, Seed(seed)).unwrap();
+        let fails = |it: &_| runner.run(it, plan.clone(), RunOptions::default()).unwrap().outcome.failure().is_some();
+        assert!(!fails(&scenario), "seed {seed}");
+        let is_shortened = scenario.settle_delay.take().is_some();
+        assert_eq!(is_shortened, fails(&scenario), "seed {seed}");
+        is_shortened
+    };
+    assert_eq!((0..20).map(is_shortened).collect::<BTreeSet<bool>>().len(), 2);
 }
 
 /// The scenario in a file, or the cells of a sweep at the start, the middle and the end of its grid.

@@ -61,14 +61,20 @@ pub(crate) fn fault_kind(path: &str) -> Option<&str> {
     fault_defaults::is_random(kind).then_some(kind)
 }
 
-/// Keeps the swarm of a scenario, if it has one, from scaling these settings.
-pub(crate) fn exempt_from_swarm<'a>(scenario: &mut Value, names: impl Iterator<Item = &'a str>) {
-    let scaled = |path: &'a str| match path.strip_prefix("faults.") {
-        Some(rest) => rest.split('.').next().filter(|kind| fault_defaults::is_random(kind)),
-        None => ["network.loss", "network.duplicate"].contains(&path).then_some(path),
+/// Keeps the swarm of a scenario, if it has one or these changes give it one, from scaling what they set.
+pub(crate) fn exempt_from_swarm(scenario: &mut Value, changes: &Changes<'_>) {
+    let scaled = |path: &str| match path.strip_prefix("faults.") {
+        Some(rest) => rest.split('.').next().filter(|kind| fault_defaults::is_random(kind)).map(str::to_owned),
+        None => ["network.loss", "network.duplicate"].contains(&path).then(|| path.to_owned()),
     };
-    let mut exempt: BTreeSet<String> = names.filter_map(|name| scaled(path_of(name))).map(str::to_owned).collect();
-    if !exempt.is_empty() && scenario["faults"]["swarm"] == true {
+    let mut exempt = BTreeSet::new();
+    for &(name, value) in changes {
+        exempt.extend(scaled(path_of(name)));
+        let network = value.as_object().filter(|_| name == "network").into_iter().flatten();
+        exempt.extend(network.filter_map(|(field, _)| scaled(&format!("network.{field}"))));
+    }
+    let gets_swarm = changes.iter().any(|&(name, value)| name == "faults.swarm" && *value == true);
+    if !exempt.is_empty() && (gets_swarm || scenario["faults"]["swarm"] == true) {
         let stated = scenario["faults"]["swarm_except"].as_array().into_iter().flatten();
         exempt.extend(stated.filter_map(Value::as_str).map(str::to_owned));
         scenario["faults"]["swarm_except"] = exempt.into_iter().collect();

@@ -458,13 +458,16 @@ impl<'r> DrawnRun<'r> {
             return Err(document.add_place(ScenarioError::new("boot", why)));
         }
         scenario.boot = scenario.boot.map(|boot| boot.of(seed));
-        let mut typed = typed.expect("a scenario is valid only if this check was made");
+        let typed = typed.expect("a scenario is valid only if this check was made");
+        let mut drawn = Self { plan: typed.plan(&scenario, seeds)?, scenario, typed };
         // The scenario states the delay, so that its reproducer does too.
-        if let Some(delay) = timeouts::settle_delay(&scenario, &typed.timeouts()) {
-            scenario.settle_delay = Some(delay);
-            typed = runner.typed(&scenario).map_err(|error| document.add_place(error))?;
+        if let Some(delay) = timeouts::settle_delay(&drawn.scenario, &drawn.typed.timeouts())
+            && timeouts::fails_to_recover(runner, &drawn.scenario, &drawn.plan)
+        {
+            drawn.scenario.settle_delay = Some(delay);
+            drawn.typed = runner.typed(&drawn.scenario).map_err(|error| document.add_place(error))?;
         }
-        Ok(Self { plan: typed.plan(&scenario, seeds)?, scenario, typed })
+        Ok(drawn)
     }
 
     /// Runs it. Returns the scenario too.

@@ -107,7 +107,7 @@ pub struct Scenario {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub settle: Option<Span>,
     /// The maximum message delay in the liveness phase, between the nodes that must recover. Default: a delay that the
-    /// network rarely exceeds, or a shorter one if the protocol's timeouts need that.
+    /// network rarely exceeds, or a shorter one if the protocol's timeouts need that to recover.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub settle_delay: Option<Span>,
     /// How the liveness phase treats the nodes that are not among those that must recover.

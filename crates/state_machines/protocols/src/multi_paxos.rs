@@ -286,7 +286,8 @@ impl<M: Service<Self>> Protocol for MultiPaxos<M> {
 
     fn timeouts(config: &MultiPaxosConfig) -> Vec<Timeout> {
         let params = &config.params;
-        let timeout = crate::settings::election_timeout("election_timeout", params.election_timeout, params.heartbeat);
+        let fields = ["election_timeout", "heartbeat"];
+        let timeout = crate::settings::election_timeout(fields, params.election_timeout, params.heartbeat);
         Vec::from_iter((config.acceptors.len() > 1).then_some(timeout))
     }
 

@@ -184,7 +184,7 @@ impl Protocol for PrimaryBackup {
     }
 
     fn timeouts(config: &PrimaryBackupConfig) -> Vec<Timeout> {
-        config.monitor.timeouts("monitor.election_timeout", Some(config.params.timeout))
+        config.monitor.timeouts(["monitor.election_timeout", "monitor.heartbeat"], Some(config.params.timeout))
     }
 
     fn doubts(config: &PrimaryBackupConfig, hop: Span) -> Vec<ParamError> {

@@ -316,7 +316,7 @@ impl<M: Service<Self>> Protocol for Raft<M> {
     }
 
     fn timeouts(config: &RaftConfig) -> Vec<Timeout> {
-        config.timeout("election_timeout").into_iter().collect()
+        config.timeout(["election_timeout", "heartbeat"]).into_iter().collect()
     }
 
     fn on_counting(config: &mut RaftConfig) {

@@ -173,7 +173,7 @@ impl Protocol for Ring {
     }
 
     fn timeouts(config: &RingConfig) -> Vec<Timeout> {
-        config.monitor.timeouts("monitor.election_timeout", Some(config.params.timeout))
+        config.monitor.timeouts(["monitor.election_timeout", "monitor.heartbeat"], Some(config.params.timeout))
     }
 
     fn doubts(config: &RingConfig, hop: Span) -> Vec<ParamError> {

@@ -52,9 +52,14 @@ pub(crate) fn too_short(field: &str, time: Span, hop: Span) -> Option<ParamError
     (time < round_trip).then(|| ParamError::new(field, message()))
 }
 
-/// A leader stays in office if a heartbeat and its answer arrive within the shortest election timeout.
-pub(crate) fn election_timeout(field: &'static str, [shortest, _]: [Span; 2], heartbeat: Span) -> Timeout {
-    Timeout { idle: heartbeat, ..Timeout::round_trip(field, shortest) }
+/// A leader stays in office if a heartbeat and its answer arrive within the shortest election timeout. The fields
+/// are the paths of that timeout and of the interval of heartbeats.
+pub(crate) fn election_timeout(
+    [field, of_heartbeat]: [&'static str; 2],
+    [shortest, _]: [Span; 2],
+    heartbeat: Span,
+) -> Timeout {
+    Timeout { idle: Some((of_heartbeat, heartbeat)), ..Timeout::round_trip(field, shortest) }
 }
 
 /// The facts whose condition holds, each with the reason for which it cannot occur then.

@@ -258,7 +258,11 @@ impl fmt::Display for CoverageGap {
             Self::Calls { points } => write!(f, "injection points that were not tried: {points}; {NO_SHARD}"),
             Self::Bug { name, needs, scenario, seeds } => {
                 write!(f, "the injected bug {name} was not found; try {scenario} with --seeds {seeds}")?;
-                if needs.is_empty() { Ok(()) } else { write!(f, "; the bug needs {needs}") }
+                if needs.is_empty() {
+                    Ok(())
+                } else {
+                    write!(f, ", or write a scenario with what the bug needs: {needs}")
+                }
             }
         }
     }

@@ -65,7 +65,7 @@ pub(crate) fn notes(scenarios: &[ScenarioResults], runners: &[&dyn Runner]) -> V
         let bug = runner.bugs().iter().find(|bug| bug.name == name).filter(|_| own().all(is_missed))?;
         let needs = (!bug.reached.is_empty()).then(|| format!("; it needs {}", bug.reached));
         let advice = shipped::protocol(Path::new(protocol))
-            .map(|_| format!("; `gate {protocol} --bug {name}` chooses a scenario that reaches it"));
+            .map(|_| format!("; `gate {protocol} --bug {name}` uses the best built-in scenario for it"));
         Some([format!("the injected bug {name} was not found")].into_iter().chain(needs).chain(advice).collect())
     };
     runners.iter().filter_map(note).collect()

@@ -75,7 +75,7 @@ impl SetArgs {
         self.check(scenario, runners)?;
         let changes: Vec<(&String, &Value)> = self.set.iter().map(|it| (&it.name, &it.value)).collect();
         let mut notes = settings::apply(scenario, &changes).map_err(|why| refusal(&why))?;
-        settings::exempt_from_swarm(scenario, self.set.iter().map(|it| it.name.as_str()));
+        settings::exempt_from_swarm(scenario, &changes);
         notes.extend(changes.iter().filter_map(|(name, value)| settings::too_rare(scenario, name, value)));
         if has_implicit_level(scenario) && self.set.iter().any(|it| PlainFault::named(&it.name).is_some()) {
             scenario["params"]["fault_level"] = json::to_value(&FaultLevel::None);

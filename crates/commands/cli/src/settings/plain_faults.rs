@@ -88,7 +88,8 @@ impl PlainFault {
             Self::Delay if text == "0" => (Some("0ms".into()), ""),
             Self::Delay => (text.parse::<Span>().is_ok().then(|| value.clone()), "a duration, such as 20ms"),
         };
-        spelled.ok_or_else(|| format!("expected {expected}, found {text}"))
+        let range = if self == Self::Loss && value.is_number() { "; write a range as 0%..30%" } else { "" };
+        spelled.ok_or_else(|| format!("expected {expected}, found {text}{range}"))
     }
 
     /// The mean time from the start of one fault to the start of the next, if this value is a rate above zero.
@@ -101,13 +102,17 @@ impl PlainFault {
     pub(super) fn apply(self, scenario: &mut Value, value: &Value) -> Result<Option<String>, String> {
         let (value, kind) = (self.spelled(value)?, self.kind());
         let (stated, has_swarm) = (scenario["faults"][kind].clone(), scenario["faults"]["swarm"] == true);
+        let delay: Span = text_of(&value).parse().unwrap_or_default();
         remove(scenario, kind);
         let (fault, meaning) = match (self, self.interval(&value)) {
             (Self::Loss, _) => {
                 set(scenario, self.path(), value.clone())?;
                 return Ok((value != "0%").then(|| format!("loss: messages are lost {}", lossy_links(scenario))));
             }
-            (Self::Delay, _) if text_of(&value).parse() != Ok(Span::ZERO) => (
+            (Self::Delay, _) if delay > Span::ZERO && lengthen_latency(scenario, delay) => {
+                return Ok(Some("delay: added to the latency of each packet between services".to_owned()));
+            }
+            (Self::Delay, _) if delay > Span::ZERO => (
                 json!({ "every": "1us", "lasts": "8760h", "by": value, "shapes": ["all"] }),
                 "added to the latency of each message between nodes, until the faults stop".to_owned(),
             ),
@@ -118,7 +123,8 @@ impl PlainFault {
         if has_swarm {
             scenario["faults"]["swarm"] = true.into();
         }
-        Ok(Some(format!("{}: {meaning}", self.name())))
+        let period = if is_application(scenario) { "; faults stop after a while, which run_for sets" } else { "" };
+        Ok(Some(format!("{}: {meaning}{period}", self.name())))
     }
 
     /// The fault that begins once in this interval, and what it does. It keeps the targets and the durations of the
@@ -145,6 +151,23 @@ impl PlainFault {
         fault.extend([("every".to_owned(), json!(interval - mean)), (field.to_owned(), lasts)]);
         Ok((fault.into(), meaning))
     }
+}
+
+fn is_application(scenario: &Value) -> bool {
+    scenario["params"]["containers"] == true
+}
+
+/// Adds to the latency of an application's network, because its tests can outlast the faults. Returns whether that
+/// was possible.
+fn lengthen_latency(scenario: &mut Value, by: Span) -> bool {
+    let longer = match json::from_value(&scenario["network"]["latency"]) {
+        _ if !is_application(scenario) => return false,
+        Ok(Distribution::Constant(latency)) => Distribution::Constant(latency + by),
+        Ok(Distribution::Uniform(least, most)) => Distribution::Uniform(least + by, most + by),
+        _ => return false,
+    };
+    scenario["network"]["latency"] = json::to_value(&longer);
+    true
 }
 
 /// The mean of a distribution, from evenly spaced samples and in whole milliseconds if it is longer than ten.

@@ -51,6 +51,13 @@ fn one_setting_is_enough_for_any_kind_of_fault() {
 }
 
 #[test]
+fn the_delay_of_an_application_lasts_as_long_as_its_tests() {
+    let application = json!({ "params": { "containers": true }, "network": { "latency": ["1ms", "2ms"] } });
+    let (scenario, _) = changed(application, &[("delay", "20ms")]).unwrap();
+    assert_eq!((&scenario["network"]["latency"], &scenario["faults"]), (&json!(["21ms", "22ms"]), &Value::Null));
+}
+
+#[test]
 fn invalid_values_say_what_is_expected() {
     let refused = |name, value| changed(json!({}), &[(name, value)]).unwrap_err();
     assert_eq!(refused("crashes", "2s"), "crashes: expected a number per minute, such as 10, found 2s");
@@ -62,13 +69,16 @@ fn invalid_values_say_what_is_expected() {
 
 #[test]
 fn a_swarm_leaves_changed_faults_alone() {
-    let names = || ["crashes", "loss", "faults.pause", "faults.budget.availability", "nodes"].into_iter();
-    let mut swarm = json!({ "faults": { "swarm": true } });
-    exempt_from_swarm(&mut swarm, names());
-    assert_eq!(swarm["faults"]["swarm_except"], json!(["crash", "network.loss", "pause"]));
-    let mut plain = json!({});
-    exempt_from_swarm(&mut plain, names());
-    assert_eq!(plain, json!({}));
+    let exempt = |mut scenario: Value, changes: Value| {
+        exempt_from_swarm(&mut scenario, &changes.as_object().unwrap().iter().collect::<Vec<_>>());
+        scenario["faults"]["swarm_except"].take()
+    };
+    let swarm = || json!({ "faults": { "swarm": true } });
+    let changes = json!({ "crashes": 1, "loss": 0, "faults.pause": {}, "faults.budget.availability": 1, "nodes": 3 });
+    assert_eq!(exempt(swarm(), changes.clone()), json!(["crash", "network.loss", "pause"]));
+    assert_eq!(exempt(json!({}), changes), Value::Null);
+    assert_eq!(exempt(swarm(), json!({ "network": { "loss": "30%" } })), json!(["network.loss"]));
+    assert_eq!(exempt(json!({}), json!({ "faults.swarm": true, "loss": 0 })), json!(["network.loss"]));
 }
 
 #[test]

@@ -216,7 +216,7 @@ impl Design {
         values.iter_mut().chain([&mut scenario]).for_each(|value| substitute_variables(value, &named));
         let settings: Vec<(&String, &Value)> = settings.iter().map(|&(path, _)| path).zip(&values).collect();
         let notes = settings::apply(&mut scenario, &settings);
-        Ok((scenario, notes.map_err(|why| ScenarioError::new("", format!("--vary {why}")))?))
+        Ok((scenario, notes.map_err(|why| ScenarioError::new("", why))?))
     }
 
     /// Returns whether a path is a condition or a variable of the application.

@@ -40,7 +40,8 @@ impl Design {
 
     /// Makes each cell run what its label says.
     pub(super) fn exempt_from_swarm(&mut self) {
-        settings::exempt_from_swarm(&mut self.scenario, self.vary.iter().flat_map(Axis::paths));
+        let changes: Vec<_> = self.vary.iter().flat_map(|axis| &axis.points).flat_map(|point| &point.set).collect();
+        settings::exempt_from_swarm(&mut self.scenario, &changes);
     }
 
     /// Returns the fault that a setting of an axis stands for.
@@ -74,5 +75,6 @@ impl Design {
         points
             .filter_map(|point| point.set.get(&axis.name))
             .find_map(|it| settings::too_rare(&scenario, &axis.name, it))
+            .map(|note| note + " --force")
     }
 }

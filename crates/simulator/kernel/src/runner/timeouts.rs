@@ -2,18 +2,20 @@
 //!
 //! The liveness phase requires recovery only from a network that delivers each message within `settle_delay`. By
 //! default, that is a delay which the network rarely exceeds. If the latency has a long tail, this can be longer than a
-//! timeout, and a correct leader would be deposed again and again. So the default is then what the timeouts tolerate.
-//! If even the typical message is too slow, no bound helps, and a failure names both settings.
+//! timeout, and a correct leader would be deposed again and again. So a run that then fails to recover gets the longest
+//! delay that the timeouts tolerate. If even the typical message is too slow, no bound helps, and a failure names both
+//! settings.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::Runner;
+use super::{RunOptions, Runner};
 use crate::scenario::{Expect, Scenario};
 use crate::sim::{Failure, FailureKind};
 use seedstorm_base::distribution::Distribution;
 use seedstorm_base::time::Span;
+use seedstorm_model::fault::FaultPlan;
 use seedstorm_model::protocol::{Needed, Timeout};
 
 /// Protocols recover although this many of a thousand messages are too slow for a timeout.
@@ -49,7 +51,10 @@ impl TightTimeout {
         let slow = scenario.latencies().into_iter().filter(|(_, latency)| latency.upper() > allows);
         let (late_per_thousand, latency) = slow.map(|(path, latency)| (late(&latency, allows), path)).max()?;
         let is_disk_slow = sync.times(timeout.syncs * 2) >= timeout.value;
-        let against = [latency].into_iter().chain(is_disk_slow.then_some("disk.sync")).map(str::to_owned).collect();
+        let mut against = vec![latency.to_owned()];
+        against.extend(is_disk_slow.then(|| "disk.sync".to_owned()));
+        let long_interval = timeout.idle.filter(|&(_, idle)| idle.times(2) > timeout.value);
+        against.extend(long_interval.map(|(field, _)| format!("params.{field}")));
         Some(Self { setting: format!("params.{}", timeout.field), against, allows, late_per_thousand })
     }
 }
@@ -96,6 +101,14 @@ pub(super) fn settle_delay(scenario: &Scenario, timeouts: &[Timeout]) -> Option<
     }
     let strict: Vec<Timeout> = timeouts.iter().copied().filter(|it| it.needed != Needed::ForAttempts).collect();
     against_recovery(scenario, &strict).filter(|tight| tight.late_per_thousand <= MOST).map(|tight| tight.allows)
+}
+
+/// Whether a run fails to recover. A run that recovers keeps the default `settle_delay`, so that stored frequencies and
+/// baselines of its scenario stay valid.
+pub(super) fn fails_to_recover(runner: &dyn Runner, scenario: &Scenario, plan: &FaultPlan) -> bool {
+    let result = runner.run(scenario, plan.clone(), RunOptions::default());
+    let failure = result.ok().and_then(|result| result.outcome.failure());
+    failure.is_some_and(|failure| matches!(failure.kind, FailureKind::Liveness | FailureKind::Endless))
 }
 
 /// The timeout that is too short for the network of this scenario, if that can explain a failure.
@@ -179,5 +192,8 @@ mod tests {
         let slow_disk = named(json!("5ms"), json!({ "disk": { "sync": "95ms" } })).unwrap();
         assert!(slow_disk.starts_with("params.timeout is too short for network.latency and disk.sync:"), "{slow_disk}");
         assert_eq!(named(json!(["39ms", "79ms"]), json!({ "settle_delay": "10ms" })), None);
+        let rare_beats = Timeout { idle: Some(("heartbeat", Span::ms(95))), ..TIMEOUT };
+        let tight = against_recovery(&scenario(json!("5ms"), json!({})), &[rare_beats]).unwrap();
+        assert_eq!(tight.against, ["network.latency", "params.heartbeat"]);
     }
 }

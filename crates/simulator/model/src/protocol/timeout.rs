@@ -9,8 +9,9 @@ pub struct Timeout {
     pub field: &'static str,
     /// How long the node waits.
     pub value: Span,
-    /// The part of this time that can pass before the first message is sent, such as the interval of heartbeats.
-    pub idle: Span,
+    /// The part of this time that can pass before the first message is sent, such as the interval of heartbeats, with
+    /// its setting.
+    pub idle: Option<(&'static str, Span)>,
     /// Number of messages that must arrive in this time, one after another.
     pub hops: u64,
     /// Number of disk syncs between these messages.
@@ -36,13 +37,14 @@ impl Timeout {
     /// The wait for an answer that the other node sends after one sync.
     #[must_use]
     pub const fn round_trip(field: &'static str, value: Span) -> Self {
-        Self { field, value, idle: Span::ZERO, hops: 2, syncs: 1, needed: Needed::ForRecovery }
+        Self { field, value, idle: None, hops: 2, syncs: 1, needed: Needed::ForRecovery }
     }
 
-    /// The longest delay of a message that it tolerates, if a sync and a turn take this long.
+    /// The longest delay of a message that it tolerates, given the time of a disk sync and of handling a message.
     #[must_use]
     pub fn longest_delay(&self, sync: Span, service: Span) -> Span {
-        let work = self.idle + sync.times(self.syncs) + service.times(self.hops);
+        let idle = self.idle.map_or(Span::ZERO, |(_, idle)| idle);
+        let work = idle + sync.times(self.syncs) + service.times(self.hops);
         Span(self.value.0.saturating_sub(work.0) / self.hops.max(1))
     }
 }

@@ -89,10 +89,11 @@ impl CoordinationConfig {
         doubts.map(move |doubt| ParamError { field: format!("{section}.{}", doubt.field), ..doubt })
     }
 
-    /// The election timeout of the servers, which has this path, and the `timeout` of the nodes that use them.
-    pub(crate) fn timeouts(&self, field: &'static str, of_users: Option<Span>) -> Vec<Timeout> {
+    /// The election timeout of the servers, and the `timeout` of the nodes that use them. The fields are the paths of
+    /// the servers' election timeout and heartbeat interval.
+    pub(crate) fn timeouts(&self, fields: [&'static str; 2], of_users: Option<Span>) -> Vec<Timeout> {
         let of_users = of_users.map(|value| Timeout::round_trip("timeout", value));
-        self.service.timeout(field).into_iter().chain(of_users).collect()
+        self.service.timeout(fields).into_iter().chain(of_users).collect()
     }
 
     pub(super) fn doubts(&self, hop: Span) -> Vec<ParamError> {

@@ -354,7 +354,7 @@ impl Protocol for Coordination {
     }
 
     fn timeouts(config: &CoordinationConfig) -> Vec<Timeout> {
-        config.timeouts("service.election_timeout", None)
+        config.timeouts(["service.election_timeout", "service.heartbeat"], None)
     }
 
     fn gives_up(config: &CoordinationConfig) -> Vec<GivenUp> {

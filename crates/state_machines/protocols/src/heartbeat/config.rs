@@ -254,9 +254,13 @@ impl HeartbeatConfig {
             DetectorConfig::Active(pings) => ("detector.active.timeout", pings.shift, 2),
             DetectorConfig::Passive(heartbeats) => ("detector.passive.shift", heartbeats.shift, 1),
             DetectorConfig::Hybrid(channels) => ("detector.hybrid.shift", channels.heartbeats.shift, 1),
-            DetectorConfig::Estimated(_) | DetectorConfig::Phi(_) | DetectorConfig::Swim(_) => return None,
+            // An answer counts until the end of the period.
+            DetectorConfig::Swim(swim) => {
+                return Some(Timeout { syncs: 0, ..Timeout::round_trip("detector.swim.period", swim.period) });
+            }
+            DetectorConfig::Estimated(_) | DetectorConfig::Phi(_) => return None,
         };
-        Some(Timeout { field, value, idle: Span::ZERO, hops, syncs: 0, needed: Needed::ForChecks(ACCURACY) })
+        Some(Timeout { field, value, idle: None, hops, syncs: 0, needed: Needed::ForChecks(ACCURACY) })
     }
 
     /// How long a healed core must stay converged before it counts: until every watched node has been checked again.

@@ -5,8 +5,8 @@ use seedstorm_base::vec_map::{VecMap, VecSet};
 use seedstorm_model::process::Voters;
 use seedstorm_model::property::measure::{Measure, Reading, Waits};
 use seedstorm_model::property::{
-    ClusterLayout, ClusterView, Convergence, Evaluation, EventContext, Evidence, NodeId, NodeSet, NodeView, Property,
-    Time, WorldEvent,
+    ClusterLayout, ClusterView, Convergence, Evaluation, EventContext, Evidence, NodeId, NodeSet, NodeView, Phase,
+    Property, Time, WorldEvent,
 };
 
 /// All invariants, causes before consequences: a run reports the first violation.
@@ -217,6 +217,8 @@ pub struct Agreement {
     first: Option<(NodeId, Value, Time)>,
     /// When the first ballot began, or zero. In a model whose clocks stand still, it then adds no states.
     began: Time,
+    /// When the faults stopped.
+    healed: Option<Time>,
 }
 
 impl Property<Paxos> for Agreement {
@@ -224,7 +226,7 @@ impl Property<Paxos> for Agreement {
     const ABOUT: &'static str = "all nodes learn the same value, and every node that must recover eventually learns it";
 
     fn new(_config: &PaxosConfig, _layout: &ClusterLayout) -> Self {
-        Self { first: None, began: Time::ZERO }
+        Self { first: None, began: Time::ZERO, healed: None }
     }
 
     fn on_fact(&mut self, at: EventContext, fact: &Fact) -> Evaluation {
@@ -247,13 +249,20 @@ impl Property<Paxos> for Agreement {
         undecided.map_or(Convergence::Done, |node| Convergence::Waiting(format!("{node} does not know the decision")))
     }
 
-    fn measurements(&self, now: Time) -> Vec<Measure> {
-        let mut waits = Waits::default();
-        match self.first {
-            Some((.., learned)) => waits.ended.push(learned.since(self.began)),
-            None => waits.open.extend((self.began > Time::ZERO).then(|| now.since(self.began))),
+    fn on_world_event(&mut self, now: Time, event: &WorldEvent) -> Evaluation {
+        if *event == WorldEvent::Phase(Phase::Liveness) {
+            self.healed = Some(now);
         }
-        let about = "the time from the first ballot until a node has learned the chosen value";
+        Evaluation::Skip
+    }
+
+    fn measurements(&self, now: Time) -> Vec<Measure> {
+        let (mut waits, end) = (Waits::default(), self.healed.unwrap_or(now));
+        match self.first {
+            Some((.., learned)) if learned <= end => waits.ended.push(learned.since(self.began)),
+            _ => waits.open.extend((Time::ZERO < self.began && self.began < end).then(|| end.since(self.began))),
+        }
+        let about = "the time from the first ballot until a node has learned the chosen value, before the faults stop";
         vec![Measure::new("decision_time", about, Reading::Waits(waits))]
     }
 }

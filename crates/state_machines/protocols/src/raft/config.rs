@@ -202,9 +202,10 @@ impl RaftConfig {
             .collect()
     }
 
-    /// The election timeout, which has this path under `params`. A single node waits for no other.
-    pub(crate) fn timeout(&self, field: &'static str) -> Option<Timeout> {
-        (self.nodes > 1).then(|| election_timeout(field, self.params.election_timeout, self.params.heartbeat))
+    /// The election timeout. It and the interval of heartbeats have these paths under `params`. A single node waits for
+    /// no other.
+    pub(crate) fn timeout(&self, fields: [&'static str; 2]) -> Option<Timeout> {
+        (self.nodes > 1).then(|| election_timeout(fields, self.params.election_timeout, self.params.heartbeat))
     }
 
     /// See [`Protocol::ruled_out`](seedstorm_model::protocol::Protocol::ruled_out).

@@ -115,7 +115,8 @@ pub(crate) fn ending_with_story(
     evidence.raw("");
     add_violation(&mut evidence, runner, outcome, &runner.node_names(scenario));
     add_headline(&mut finding, &[], (verdict, outcome), Some(story));
-    evidence.into_text() + summary + &finding.into_text() + &tight_timeout_text(runner, scenario, outcome, format)
+    let cause = tight_timeout_text(runner, scenario, outcome, format);
+    format!("{}{summary}{}\n{cause}", evidence.into_text(), finding.into_text().trim_end())
 }
 
 fn tight_timeout_text(runner: &dyn Runner, scenario: &Scenario, outcome: &Outcome, format: TextFormat) -> String {

@@ -34,13 +34,14 @@ impl Curve {
     }
 
     fn of_line(line: &[Figure]) -> Self {
-        // A duration that has not ended is at least as long as its value.
-        let lows = line.iter().filter_map(|it| it.low.or(it.above.then_some(it.value)));
-        let highest_low = lows.fold(f64::NEG_INFINITY, f64::max);
+        // A value without a bound stands for itself, such as a high quantile of few runs. A duration that has not ended
+        // may be any longer.
+        let highest_low = line.iter().map(|it| it.low.unwrap_or(it.value)).fold(f64::NEG_INFINITY, f64::max);
+        let reaches = |it: &Figure| it.high.map_or(it.above || it.value >= highest_low, |high| high >= highest_low);
         match line {
             [] | [_] => Self::Absent,
             [first, ..] if line.iter().all(|other| other.value == first.value) => Self::Constant,
-            _ if line.iter().filter_map(|it| it.high).all(|high| high >= highest_low) => Self::Flat,
+            _ if line.iter().all(reaches) => Self::Flat,
             _ => Self::Moving,
         }
     }
@@ -105,7 +106,7 @@ fn reason(results: &Results, (figure, curve): (&str, Curve), axis: usize) -> Opt
         "detection_time" if is_of_crashes && curve != Curve::Absent => {
             "it depends on the detector's timeouts, and not on how often nodes crash".to_owned()
         }
-        "mistakes" if is_of_crashes => "they are counted only until the first crash, and none causes one".to_owned(),
+        "mistakes" if is_of_crashes => "it counts wrong suspicions, and a crashed node is suspected rightly".to_owned(),
         "decision_time" if is_of_crashes || varied == Some("partition") => {
             "the one decision of a run needs only a majority, and is over before most faults begin".to_owned()
         }
@@ -133,7 +134,7 @@ mod tests {
         };
         assert_eq!(curve(&[(1.0, Some(0.4)), (1.5, Some(0.4)), (2.0, Some(0.4))]), Curve::Moving);
         assert_eq!(curve(&[(1.0, Some(0.6)), (1.5, Some(0.1)), (2.0, Some(0.6))]), Curve::Flat);
-        assert_eq!(curve(&[(1.0, None), (9.0, None)]), Curve::Flat);
+        assert_eq!(curve(&[(1.0, None), (9.0, None)]), Curve::Moving);
         assert_eq!(curve(&[(1.0, Some(0.1)), (1.0, None)]), Curve::Constant);
         assert_eq!(curve(&[(1.0, Some(0.1))]), Curve::Absent);
     }

@@ -12,6 +12,7 @@ use crate::report::terminal::{Table, TextReport, TextStyle, count, plural, visib
 use crate::sweep::axis::{Axis, Unit};
 use crate::sweep::baseline::Comparison;
 use crate::sweep::cell::Cell;
+use crate::sweep::design::is_violation;
 use crate::sweep::results::{Results, failing_scenario};
 
 /// Maximum number of rows of a table. Longer ones are only on the page.
@@ -43,6 +44,8 @@ pub(crate) fn text_for(
         add_application_table(&mut out, results, &figures);
     } else {
         if design.charts.is_empty() && design.metrics.is_empty() {
+            let headlines = headlines(results);
+            figures.retain(|figure| headlines.contains(figure) || !is_constant(results, figure));
             figures.sort_by_key(|figure| rank(figure));
         }
         add_table(&mut out, results, &figures);
@@ -77,6 +80,14 @@ pub(crate) fn text_for(
     };
     out.row("written", &format!("{folder}/index.html, cells.json, cells.csv, {pictures}"));
     out.into_text()
+}
+
+/// Whether several cells all have the same value of a figure that counts no violations.
+fn is_constant(results: &Results, figure: &str) -> bool {
+    let value = |cell: &Cell| cell.figure(figure).map(|figure| figure.value);
+    let is_alike =
+        matches!(&results.cells[..], [first, _, ..] if results.cells.iter().all(|it| value(it) == value(first)));
+    is_alike && !is_violation(figure)
 }
 
 const WHY_NO_VALUE: &str = "check that what it measures happens, and that runs are long enough for it";

@@ -87,7 +87,9 @@ impl ChartBuilder<'_> {
         let at_first = self.design.with(axes().map(|(axis, shown)| &axis.points[shown[0]].set));
         let scenario = at_first.as_ref().map_or(scenario, Document::value);
         let clients = scenario["workload"]["clients"].as_u64().filter(|&clients| clients > 0);
-        let Some(clients) = clients.filter(|_| varies("network.loss") && !varies("network.loss_on")) else {
+        let sets_loss = axes().any(|(axis, _)| axis.paths().any(|it| path_of(it) == "network.loss"));
+        let has_loss = varies("network.loss") || sets_loss && scenario["network"]["loss"] != "0%";
+        let Some(clients) = clients.filter(|_| has_loss && !varies("network.loss_on")) else {
             return String::new();
         };
         let links = format!(" Messages are lost {}.", lossy_links(scenario));
