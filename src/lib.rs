@@ -61,3 +61,7 @@ struct FirstProtocol;
 #[cfg(doctest)]
 #[doc = include_str!("../docs/src/how-to/workload.md")]
 struct OwnWorkload;
+
+#[cfg(all(doctest, feature = "raft"))]
+#[doc = include_str!("../docs/src/how-to/test.md")]
+struct ShortTests;

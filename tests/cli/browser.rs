@@ -1,6 +1,7 @@
 //! Tests of HTML pages in a real browser. Without a browser, they print a note and are skipped.
 
 mod account;
+mod cluster;
 mod diagram;
 mod driver;
 mod history;

@@ -30,6 +30,7 @@ mod raft_members;
 mod rumors;
 #[path = "../scale/mod.rs"]
 mod scale;
+mod scripted;
 mod services;
 mod shrink;
 mod stuck;

@@ -187,6 +187,19 @@ fn events_can_be_filtered() {
     assert_eq!(browser.console_errors(), [""; 0]);
 }
 
+/// A script that steps back a hundred times, and returns the sorted milliseconds until each next frame was drawn.
+const TIMED_STEPS: &str = "return (async () => {
+    const times = [];
+    document.getElementById('cluster').dispatchEvent(new KeyboardEvent('keydown', { key: 'End', bubbles: true }));
+    for (let n = 0; n <= 100; n++) {
+        const began = performance.now();
+        document.getElementById('change-back').click();
+        await new Promise((drawn) => requestAnimationFrame(() => setTimeout(drawn)));
+        times.push(Math.round(performance.now() - began));
+    }
+    return times.slice(1).sort((a, b) => a - b);
+})()";
+
 /// Opens the page of a run with 100,000 events.
 fn open_long_run() -> Option<Browser> {
     let browser = Browser::start()?;
@@ -207,10 +220,12 @@ fn a_page_of_a_hundred_thousand_events_works() {
     let report = browser.text_of("text-report");
     let events = report.split_once(" of virtual time, ").unwrap().1;
     assert!(leading_number(events) > 100_000, "{events}");
-    assert!(text.contains("HOLDS"), "{text}");
+    assert!(text.contains("HOLDS") && text.contains("can be played"), "{text}");
     let picture = browser.screenshot();
     save_picture("long.png", &picture);
     assert!(colours(&picture).0 > 100);
+    let steps = browser.script(TIMED_STEPS);
+    println!("steps of the cluster view take {} ms (median) and at most {} ms", steps[50], steps[99]);
     browser.script("document.getElementById('diagram').focus()");
     for _ in 0..20 {
         browser.press("w");

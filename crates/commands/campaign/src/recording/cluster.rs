@@ -72,28 +72,8 @@ impl ClusterRecording {
     /// events as the rest of the report. Returns `None` if `stop` is set meanwhile.
     #[must_use]
     pub fn of(run: &mut dyn ViewedRun, recorder: &Recorder, outcome: &Outcome, stop: &AtomicBool) -> Option<Self> {
-        let lanes: Vec<NodeId> = recorder.lanes.iter().collect();
-        let mut cluster = ClusterRecorder {
-            latest: lanes.iter().map(|_| None).collect(),
-            lanes,
-            violation: outcome.violation.as_ref(),
-            recording: Self::default(),
-            numbers: BTreeMap::new(),
-            bytes: 0,
-        };
-        let first = Recorder::details_from(outcome);
-        let goes_on = |run: &mut dyn ViewedRun| !stop.load(Ordering::Relaxed) && run.step(outcome.ended_at);
-        // A protocol that has panicked in the run does so again, which ends this run at the same place.
-        let _ = catch_panic(|| {
-            while run.events() < first && goes_on(run) {}
-            run.changes();
-            cluster.start_over(run);
-            while goes_on(run) {
-                let changes = run.changes();
-                cluster.observe(run, &changes);
-            }
-        });
-        let _ = catch_panic(|| cluster.record_all(run, true));
+        let mut cluster = ClusterRecorder::new(recorder.lanes.iter().collect(), outcome.violation.as_ref());
+        cluster.follow(run, (Recorder::details_from(outcome), outcome.ended_at), stop);
         (!stop.load(Ordering::Relaxed)).then_some(cluster.recording)
     }
 
@@ -104,7 +84,28 @@ impl ClusterRecording {
     }
 }
 
-impl ClusterRecorder<'_> {
+impl<'a> ClusterRecorder<'a> {
+    fn new(lanes: Vec<NodeId>, violation: Option<&'a Violation>) -> Self {
+        let (latest, recording) = (lanes.iter().map(|_| None).collect(), ClusterRecording::default());
+        Self { lanes, violation, recording, latest, numbers: BTreeMap::new(), bytes: 0 }
+    }
+
+    /// Records a run from the event with this number up to this instant.
+    fn follow(&mut self, run: &mut dyn ViewedRun, (first, end): (u64, Time), stop: &AtomicBool) {
+        let goes_on = |run: &mut dyn ViewedRun| !stop.load(Ordering::Relaxed) && run.step(end);
+        // A protocol that has panicked in the run does so again, which ends this run at the same place.
+        let _ = catch_panic(|| {
+            while run.events() < first && goes_on(run) {}
+            run.changes();
+            self.start_over(run);
+            while goes_on(run) {
+                let changes = run.changes();
+                self.observe(run, &changes);
+            }
+        });
+        let _ = catch_panic(|| self.record_all(run, true));
+    }
+
     fn start_over(&mut self, run: &dyn ViewedRun) {
         let nodes = self.lanes.iter().map(|_| Vec::new()).collect();
         let panic = self.recording.panic.take();
@@ -213,3 +214,6 @@ fn row_text(row: &Row) -> String {
 fn shortened(text: &str) -> String {
     text.char_indices().nth(Row::MAX_CHARS).map_or_else(|| text.to_owned(), |(end, _)| format!("{}…", &text[..end]))
 }
+
+#[cfg(test)]
+mod tests;

@@ -37,6 +37,6 @@ pub(super) fn rows<M: StateMachine>(it: &ViewedNode<'_, MultiPaxos<M>>) -> Vec<R
         promise(promised, disk.promised, violated.is_none() && it.is_in_evidence()),
         Row::value("decided", decided),
         Row::value("last", log.last()),
-        Row::new("log (request and ballot)", log_window(longest.unwrap_or(0), violated, SLOTS_SHOWN).map(entry)),
+        Row::new("log: requests and ballots", log_window(longest.unwrap_or(0), violated, SLOTS_SHOWN).map(entry)),
     ]
 }

@@ -17,7 +17,7 @@ pub(super) fn rows(it: &ViewedNode<'_, Paxos>) -> Vec<Row> {
     let attempt = attempt.map(|own| format!("{:?}, promised by {}", own.ballot, own.promises.len()));
     vec![
         promise(acceptor.promised, it.disk.promised, is_marked),
-        Row::new("accepted", acceptor.accepted.map(accepted)),
+        Row::new("accepted: value in ballot", acceptor.accepted.map(accepted)),
         Row::new("decision", decision.map(|value| Cell { is_final: true, is_marked, ..Cell::new(value) })),
         Row::new("own ballot", attempt.map(Cell::new)),
     ]
@@ -27,5 +27,5 @@ pub(super) fn rows(it: &ViewedNode<'_, Paxos>) -> Vec<Row> {
 pub(crate) fn promise(ballot: Ballot, on_disk: Ballot, is_marked: bool) -> Row {
     let text = format!("{ballot:?}");
     let cell = Cell { text, epoch: Some(ballot.round), is_unsynced: ballot != on_disk, is_marked, ..Cell::default() };
-    Row::new("promised", (ballot != Ballot::default()).then_some(cell))
+    Row::new("promised: round.node", (ballot != Ballot::default()).then_some(cell))
 }

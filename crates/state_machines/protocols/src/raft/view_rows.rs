@@ -28,7 +28,7 @@ pub(super) fn rows<P: RaftNode>(it: &ViewedNode<'_, P>, vote: Option<Option<Node
                 ..Cell::new(term)
             },
             // A snapshot has replaced it.
-            None if index <= log.start().index => Cell { is_final: true, ..Cell::new("snap") },
+            None if index <= log.start().index => Cell { is_final: true, ..Cell::new("S") },
             None => Cell::default(),
         };
         Cell { caption: index.to_string(), is_marked: violated == Some(index), ..cell }
@@ -39,7 +39,10 @@ pub(super) fn rows<P: RaftNode>(it: &ViewedNode<'_, P>, vote: Option<Option<Node
         Row::new("vote", vote),
         Row::new("commit", commit.map(Cell::new)),
         Row::value("last", log.last().index),
-        Row::new("log (the term of each entry)", log_window(longest.unwrap_or(0), violated, ENTRIES_SHOWN).map(entry)),
+        Row::new(
+            "log: terms; S is in a snapshot",
+            log_window(longest.unwrap_or(0), violated, ENTRIES_SHOWN).map(entry),
+        ),
     ]
 }
 

@@ -1,6 +1,6 @@
 // The cluster view: all nodes at the cursor, with the rows that their protocol gives them. It knows no protocol.
 
-const MOST_NODES = 9;
+const MOST_NODES = 9, MOST_COLUMNS = 24, ALIGNED_CHARS = 8;
 
 /** The bits of a cell's flags, with their classes and their meanings. */
 const CELL_FLAGS = [["final", "committed or decided"], ["unsynced", "not on the disk"], ["wrong", "a false belief"], ["marked", "part of the violation"]];
@@ -23,7 +23,7 @@ function count_until(sorted, value) {
 
 class Cluster {
   constructor(run, state, go, { from, parts, nodes, panic }) {
-    Object.assign(this, { run, state, go, parts, frames: nodes, panic });
+    Object.assign(this, { run, state, go, parts, frames: nodes, panic, columns: new Map(), flags: 0 });
     this.times = nodes.map((frames) => { let at = 0; return frames.map(([since]) => (at += since)); });
     // Messages are known only from the first record after the omitted ones.
     this.from = Math.max(from, run.omitted > 0 ? run.at[run.place.findIndex((place) => place >= run.omitted)] ?? run.end : 0);
@@ -90,9 +90,12 @@ class Cluster {
   }
 
   draw_table(nodes) {
-    // Columns stay once they have been seen, so that the table does not jump while it plays.
-    this.labels = [...new Set([...(this.labels ?? []), ...nodes.flatMap(({ rows }) => rows.map(([label]) => label))])].slice(-24);
-    this.flags ??= 0;
+    // Columns keep their places and the widths of their cells, so that the table does not jump while it plays.
+    for (const [label, cells] of nodes.flatMap(({ rows }) => rows)) {
+      const lengths = cells.flatMap(([text]) => text.split("\n")).map((line) => Math.min(ALIGNED_CHARS, line.length));
+      this.columns.set(label, Math.max(2, this.columns.get(label) ?? 0, ...lengths));
+    }
+    this.labels = [...this.columns.keys()].slice(-MOST_COLUMNS);
     const heads = ["node", ...this.labels].map((label) => element("th", "", label));
     by_id("nodes").replaceChildren(element("tr", "heads", ...heads), ...nodes.map((node) => this.table_row(node)));
     const used = CELL_FLAGS.filter((_, bit) => this.flags >> bit & 1);
@@ -106,6 +109,7 @@ class Cluster {
       const cells = rows.filter((row) => row[0] === label).flatMap((row) => row[1]);
       const made = element("td", "", ...cells.map((cell) => this.cell(cell, cells.length > 1)));
       made.dataset.label = label;
+      made.style.setProperty("--chars", this.columns.get(label));
       return made;
     };
     const row = element("tr", `${condition}${is_violating ? " violating" : ""}`, name, ...this.labels.map(field));

@@ -106,6 +106,13 @@ class Course {
     this.draw_leaders();
     if (this.answered > 0) { this.draw_throughput(); this.draw_latency(); }
     this.plots.forEach((plot, n) => this.draw_plot(plot, this.top.plots[n]));
+    this.restore_picture = keep_picture(this.canvas);
+    this.draw_cursor();
+  }
+
+  draw_cursor() {
+    if (!this.has_content()) return;
+    this.restore_picture();
     this.draw_instant(this.diagram.state.at, this.colour.accent);
     this.instants.forEach((instant) => this.draw_instant(...instant));
   }

@@ -5,6 +5,17 @@ const GUTTER = 104, AXIS_HEIGHT = 22, LINK_FAULT_HEIGHT = 13, RIGHT_MARGIN = 10;
 const MAX_LINK_FAULT_ROWS = 8; // if there are more, some share a row
 const DENSE_RECORDS = 5000; // with more records than this in the window, only rare ones are drawn
 
+/** Copies what a canvas shows. Returns a function that puts it back. */
+function keep_picture(canvas) {
+  const copy = Object.assign(document.createElement("canvas"), { width: canvas.width, height: canvas.height });
+  if (copy.width === 0) return () => {};
+  copy.getContext("2d").drawImage(canvas, 0, 0);
+  return () => {
+    const c = canvas.getContext("2d");
+    c.save(); c.resetTransform(); c.drawImage(copy, 0, 0); c.restore();
+  };
+}
+
 class Diagram {
   constructor(run, canvas, state) {
     Object.assign(this, { run, canvas, state, context: canvas.getContext("2d"), hit_areas: [] });
@@ -69,6 +80,21 @@ class Diagram {
     this.draw_instants();
     this.labels.draw();
     this.draw_hits();
+    c.restore();
+    this.restore_picture = keep_picture(canvas);
+    this.draw_cursor();
+  }
+
+  /** Draws what depends on the cursor's time, over the picture of the last `draw`. This is fast enough for playing. */
+  draw_cursor() {
+    const { context: c, canvas } = this, x = this.x(this.state.at);
+    this.restore_picture();
+    c.save();
+    c.beginPath();
+    c.rect(GUTTER, 0, this.width - GUTTER, canvas.height);
+    c.clip();
+    c.fillStyle = this.colour.accent;
+    c.fillRect(x - 0.75, 0, 1.5, this.bottom);
     this.draw_marks();
     c.restore();
     this.draw_gutter();
@@ -336,9 +362,9 @@ class Diagram {
     }
   }
 
-  /** Draws vertical lines for the heal, the violation, and the cursor. */
+  /** Draws vertical lines for the heal and the violation. */
   draw_instants() {
-    const { context: c, colour, run, state } = this;
+    const { context: c, colour, run } = this;
     const line = (at, paint, wide, label, top) => {
       const x = this.x(at);
       if (x < GUTTER - 1 || x > this.width) return;
@@ -346,7 +372,6 @@ class Diagram {
       c.beginPath(); c.moveTo(x, top); c.lineTo(x, this.bottom); c.stroke();
       this.labels.add("instant", { text: label, x: x + 6, or_before: x - 6, y: 11, colour: paint, ground: colour.page });
     };
-    line(state.at, colour.accent, 1.5, "", 0);
     if (run.violation) line(run.violation.at, colour.bad, 1.8, run.violation.property, 0);
     if (run.healed !== undefined) line(run.healed, colour.dim, 1, "faults stop", 0);
   }

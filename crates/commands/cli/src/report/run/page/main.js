@@ -13,17 +13,28 @@ async function main() {
   const cluster = by_id("cluster-data").textContent;
   const player = cluster === "" ? null : new Player(run, state, go, new Cluster(run, state, go, await unpack(cluster)));
 
-  let due = false;
+  let [due, is_stale] = [false, true];
   /** Schedules one redraw for the next frame, however often it is called. */
   function redraw() {
+    is_stale = true;
+    redraw_cursor();
+  }
+
+  /** The same, if only the cursor's time has changed. */
+  function redraw_cursor() {
     if (due) return;
     due = true;
-    requestAnimationFrame(() => { due = false; diagram.draw(); overview.draw(); course.draw(); });
+    requestAnimationFrame(() => {
+      for (const picture of [diagram, course]) if (is_stale) picture.draw(); else picture.draw_cursor();
+      overview.draw();
+      due = is_stale = false;
+    });
   }
 
   /** Moves the cursor to a record, an instant or a lane. */
   function go({ record, at, lane, is_played }, follow = true) {
     if (!is_played) player?.pause();
+    const selected = state.lane;
     if (record !== undefined) state.record = record;
     if (state.record >= 0 && at === undefined && record !== undefined) {
       state.at = run.at[state.record];
@@ -36,20 +47,22 @@ async function main() {
       show_window(state.at - half, state.at + half);
     }
     if (past.value === "selected") update_past();
+    if (state.lane !== selected) redraw();
     show_position();
   }
 
   function show_position() {
     const name = run.lane_name(state.lane), is_node = run.node_of_lane.has(state.lane);
+    // The panels measure the page, which is fastest before anything else has changed it.
+    events.follow(false);
+    states.draw();
+    player?.draw();
     by_id("at").textContent = `${format_instant(state.at)}${name ? ` on ${name}` : ""}`;
     by_id("command").textContent = `${run.replay} --until ${format_instant(state.at)}${is_node ? ` --node ${name}` : ""}`;
     const hash = `#t=${format_instant(state.at)}${name ? `&n=${name}` : ""}${state.record >= 0 ? `&r=${run.place[state.record] + 1}` : ""}`;
     // Browsers limit how often a page may change its address.
     if (location.hash !== hash && !player?.is_playing) history.replaceState(null, "", hash);
-    player?.draw();
-    states.draw();
-    events.follow(false);
-    redraw();
+    redraw_cursor();
   }
 
   function show_window(from, to) {

@@ -1,7 +1,7 @@
 // The picture in the cluster view: the nodes in a ring, their cut links, and the messages between them.
 
 const RING_RADIUS = 100, NODE_RADIUS = 21;
-const MOST_MESSAGES = 200, MOST_LABELLED = 8, MOST_LISTED = 6;
+const MOST_MESSAGES = 200, MOST_LISTED = 7;
 
 /** Creates an SVG element with these attributes and this text. */
 function shape(tag, attributes, text = "") {
@@ -51,16 +51,16 @@ class Network {
     const angle = (k) => (2 * Math.PI * k) / nodes.length, radius = nodes.length > 1 ? RING_RADIUS : 0;
     const places = new Map(nodes.map(({ lane }, k) => [lane, [radius * Math.sin(angle(k)), -radius * Math.cos(angle(k))]]));
     const is_shown = ({ sender, receiver }) => places.has(sender) || places.has(receiver);
-    const messages = this.messages_at(at).filter(is_shown), is_labelled = messages.length <= MOST_LABELLED;
+    const messages = this.messages_at(at).filter(is_shown), labels = [];
     const links = nodes.flatMap((a, k) => nodes.slice(k + 1).flatMap((b) => this.link(a, b, places)));
-    const flights = messages.slice(0, MOST_MESSAGES).flatMap((message) => this.flight(message, places, is_labelled));
+    const flights = messages.slice(0, MOST_MESSAGES).flatMap((message) => this.flight(message, places, labels));
     this.svg.replaceChildren(...links, ...nodes.map((node) => this.node(node, places.get(node.lane))), ...flights);
-    return this.list(nodes, messages);
+    return this.list(nodes, messages, at);
   }
 
   /** The ends of the way between two lanes, at the rims of their nodes. Clients and hidden nodes are outside the ring. */
   way(sender, receiver, places) {
-    const beside = ([x, y]) => (x === 0 && y === 0 ? [90, 0] : [x * 1.3 - y * 0.55, y * 1.3 + x * 0.55]);
+    const beside = ([x, y]) => (x === 0 && y === 0 ? [90, 0] : [x * 1.2 - y * 0.8, y * 1.2 + x * 0.8]);
     const [a, b] = [places.get(sender) ?? beside(places.get(receiver)), places.get(receiver) ?? beside(places.get(sender))];
     const rim = (NODE_RADIUS + 6) / Math.max(4 * NODE_RADIUS, Math.hypot(b[0] - a[0], b[1] - a[1]));
     return [point_between(a, b, rim), point_between(a, b, 1 - rim)];
@@ -87,27 +87,38 @@ class Network {
     return group;
   }
 
-  flight({ sender, receiver, text, share, is_lost }, places, is_labelled) {
+  /** A message on its way. It gets a label if none of the `labels` so far is near. */
+  flight({ sender, receiver, text, share, is_lost }, places, labels) {
     if (sender === receiver) return [];
-    const way = this.way(sender, receiver, places), [x, y] = point_between(...way, share), name = is_lost ? "lost" : "message";
-    const mark = is_lost ? text_at([x, y], "lost cross", "✕") : arrowhead([x, y], way, "message head");
+    const way = this.way(sender, receiver, places), place = point_between(...way, 0.1 + 0.9 * share), name = is_lost ? "lost" : "message";
+    const shapes = [line_between(way[0], place, name), is_lost ? text_at(place, "lost cross", "✕") : arrowhead(place, way, "message head")];
     const outsider = [sender, receiver].find((lane) => !places.has(lane));
-    const label = outsider === undefined ? kind_of(text) : this.run.lane_name(outsider);
-    return [line_between(way[0], [x, y], name), mark, ...(is_labelled ? [text_at([x, y - 12], `${name} label`, label.slice(0, 24))] : [])];
+    const [x, y] = outsider === undefined ? point_between(...way, Math.max(0.3, Math.min(0.7, share))) : way[outsider === sender ? 0 : 1];
+    if (labels.some((other) => Math.abs(other[0] - x) < 56 && Math.abs(other[1] - y) < 12)) return shapes;
+    labels.push([x, y]);
+    return [...shapes, text_at([x, y - 12], `${name} label`, (outsider === undefined ? kind_of(text) : this.run.lane_name(outsider)).slice(0, 24))];
   }
 
-  /** Says in words which links are cut, and what the messages are. Arrivals and losses come first. */
-  list(nodes, messages) {
-    const name = (lane) => this.run.lane_name(lane) || "another node", items = [];
+  /** Says in words which links are cut, which timer fires, and what the messages are. Arrivals and losses come first. */
+  list(nodes, messages, at) {
+    const { run } = this, name = (lane) => run.lane_name(lane) || "another node", items = [];
     for (const kind of ["cut", "clogged"]) {
-      const links = nodes.filter((node) => node[kind].length > 0).map((node) => `${name(node.lane)} → ${node[kind].slice(0, MOST_NODES).map(name).join(" ")}`);
-      if (links.length > 0) items.push(element("li", kind, `${kind}: ${links.join(", ")}`));
+      const senders = new Map();
+      for (const node of nodes.filter((node) => node[kind].length > 0)) {
+        const receivers = node[kind].slice(0, MOST_NODES).map(name).join(" ") + (node[kind].length > MOST_NODES ? " …" : "");
+        senders.set(receivers, `${senders.get(receivers) ?? ""}${name(node.lane)} `);
+      }
+      const links = [...senders].map(([receivers, names]) => `${names}→ ${receivers}`);
+      if (links.length > 0) items.push(element("li", kind, `${kind}: ${links.join("; ")}`));
     }
-    const fate = ({ share, is_lost }) => (is_lost ? "lost" : share === 1 ? "arrives" : "in flight");
-    for (const message of messages.toSorted((a, b) => (fate(a) === "in flight") - (fate(b) === "in flight")).slice(0, MOST_LISTED)) {
-      items.push(element("li", message.is_lost ? "lost" : "", `${name(message.sender)} → ${name(message.receiver)} ${fate(message)}: ${message.text.slice(0, 300)}`));
+    const first = run.records_until(at - 1), timer = run.what.subarray(first, run.records_until(at)).indexOf(run.code("timer"));
+    if (timer >= 0) items.push(element("li", "", `${name(run.lane[first + timer])} ${run.describe(first + timer)}`));
+    const fate = ({ share, is_lost }) => (is_lost ? "lost" : share === 1 ? "arrives" : "in flight"), room = MOST_LISTED - items.length;
+    for (const message of messages.toSorted((a, b) => (fate(a) === "in flight") - (fate(b) === "in flight")).slice(0, room)) {
+      const text = `${name(message.sender)} → ${name(message.receiver)} ${fate(message)}: ${message.text.slice(0, 600)}`;
+      items.push(Object.assign(element("li", message.is_lost ? "lost" : "", text), { title: text }));
     }
-    if (messages.length > MOST_LISTED) items.push(element("li", "dim", `and ${count(messages.length - MOST_LISTED)} more`));
+    if (messages.length > room) items.push(element("li", "dim", `and ${count(messages.length - room)} more`));
     return items;
   }
 }
