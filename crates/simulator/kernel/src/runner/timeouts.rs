@@ -186,7 +186,7 @@ mod tests {
         let named = |latency, more| against_recovery(&scenario(latency, more), &[TIMEOUT]).map(|it| it.to_string());
         assert_eq!(
             named(json!(["39ms", "79ms"]), json!({})).unwrap(),
-            "params.timeout is too short for network.latency: it allows 49ms for a message, and 75% of the messages \
+            "params.timeout is too short for network.latency: it allows 49ms for a message, and 74% of the messages \
              take longer"
         );
         let slow_disk = named(json!("5ms"), json!({ "disk": { "sync": "95ms" } })).unwrap();

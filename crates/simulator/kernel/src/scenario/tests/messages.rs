@@ -299,7 +299,7 @@ fn kinds() {
         ("", r#""faults": {"crash": {"every": "5s", "down": ["1s", "2s", "3s"]}}"#),
     ]), @r#"
     "faults": {"crsh": {"every": "5s", "down": "1s"}}
-        line 5, column 14: faults.crsh: unknown field; did you mean "crash"? (known: swarm, at_least_once, anchored, budget, crash, kill, power, wipe, damage, pause, slow, partition, clog, loss, delay, duplicate, sync_fail, disk_full, drift, jump, start, retire, upgrade, disk_stall, read_error, read_only, too_many_files, dns, reset, terminate, kill_child, new_address, short_write, interrupt, preempt, jitter, also, timeline, messages, draws, waits, omit, points, noise, seeds, reseeds)
+        line 5, column 14: faults.crsh: unknown field; did you mean "crash"? (known: swarm, swarm_except, at_least_once, anchored, budget, crash, kill, power, wipe, damage, pause, slow, partition, clog, loss, delay, duplicate, sync_fail, disk_full, drift, jump, start, retire, upgrade, disk_stall, read_error, read_only, too_many_files, dns, reset, terminate, kill_child, new_address, short_write, interrupt, preempt, jitter, also, timeline, messages, draws, waits, omit, points, noise, seeds, reseeds)
     "faults": {"crash": {"every": "5s"}}
         line 5, column 14: faults.crash: "down" is missing
     "faults": {"crash": {"every": "0s", "down": "1s"}}

@@ -10,7 +10,7 @@ use crate::two_phase::TwoPhase;
 use seedstorm_base::ids::ClientId;
 use seedstorm_base::time::Span;
 use seedstorm_history::operations::{Answer, History, Operation};
-use seedstorm_model::property::measure::Reading;
+use seedstorm_model::property::measure::{Reading, Waits};
 use seedstorm_model::property::{
     ClusterLayout, Evaluation, EventContext, NodeId, OpId, Phase, Property, Time, WorldEvent,
 };
@@ -355,7 +355,9 @@ fn never_blocks_rejects_and_measures_long_uncertainty() {
     let times = [1005, 1601, 10_601].map(Span::ms).to_vec();
     // Some participant was blocked all the time, from the coordinator's crash to the last decision.
     let per_transaction = Reading::TimeEach { total: 11_606_000_000, of: 2 };
-    assert_eq!(readings, [Reading::TimeShare { part: 1, whole: 2 }, Reading::Times(times), per_transaction]);
+    let [blocked, until_restart] = [1, 0].map(|part| Reading::TimeShare { part, whole: 2 });
+    let waits = Reading::Waits(Waits { ended: times, open: Vec::new() });
+    assert_eq!(readings, [blocked, until_restart, waits, per_transaction]);
 }
 
 impl NeverBlocks {
