@@ -7,6 +7,7 @@ use std::{env, fs};
 use seedstorm::Cluster;
 use seedstorm::ids::NodeId;
 use seedstorm::process::Process;
+use seedstorm::protocol::raft::Raft;
 use seedstorm::time::Span;
 
 use crate::own_protocol::protocol::TokenRing;
@@ -26,15 +27,14 @@ fn progress(cluster: &Cluster<TokenRing>) -> u64 {
 fn a_partition_lasts_until_it_is_healed() {
     seedstorm::simulate::<TokenRing>(RING, 0..5, |cluster| {
         cluster.run_for(Span::ms(200));
-        let (digest, events) = (cluster.digest(), cluster.events());
-        cluster.heal();
-        assert_eq!((cluster.digest(), cluster.events()), (digest, events), "the past stays as it was");
         cluster.partition(&[NodeId(1)]);
         cluster.run_for(Span::ms(200));
         let stuck = progress(cluster);
         cluster.run_for(Span::ms(500));
         assert_eq!(progress(cluster), stuck);
+        let events = cluster.events();
         cluster.heal();
+        assert_eq!((progress(cluster), cluster.events()), (stuck, events), "the past stays as it was");
         cluster.run_for(Span::ms(500));
         assert!(progress(cluster) > stuck);
     });
@@ -67,6 +67,17 @@ fn a_failure_has_its_seed_its_report_and_a_command_that_replays_it() {
 fn the_properties_of_the_protocol_are_checked_to_the_end() {
     let duplicates = r#"{ "nodes": 3, "network": { "duplicate": "20%" }, "bug": "duplicate-token" }"#;
     assert!(complaint(duplicates, |_| {}).contains("mutual_exclusion is violated"));
+}
+
+#[test]
+fn correct_raft_recovers_from_a_partition_although_the_latency_has_a_long_tail() {
+    let scenario =
+        r#"{ "nodes": 3, "run_for": "3s", "network": { "latency": { "exponential": { "mean": "30ms" } } } }"#;
+    seedstorm::simulate::<Raft>(scenario, 0..20, |cluster| {
+        cluster.partition(&[NodeId(0)]);
+        cluster.run_for(Span::secs(1));
+        cluster.heal();
+    });
 }
 
 #[test]

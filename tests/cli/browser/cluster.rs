@@ -74,6 +74,17 @@ fn of_many_nodes_it_shows_those_of_the_violation_and_those_that_the_reader_adds(
     assert_eq!(nodes(&browser).as_array().unwrap().len(), 10);
 }
 
+#[test]
+fn a_stopped_run_opens_at_its_end_with_the_messages_that_a_clog_holds() {
+    let Some(browser) = Browser::start() else { return };
+    let folder = TempDir::new().unwrap();
+    let clog = "faults={timeline: [{id: held, at: 1s, who: 0, kind: {clog: {links: {shape: isolate}}}}]}";
+    browser.open(&write_page(&folder, &["heartbeat/start", "--set", clog, "--until", "2s"]), "");
+    let traffic = browser.text_of("traffic");
+    let more: u64 = between(&traffic, "and ", " more").parse().unwrap();
+    assert!(browser.text_of("clock") == "2.000000s" && traffic.starts_with("clogged: ") && more > 50, "{traffic}");
+}
+
 /// The `Debug` text of a value without white space, which is easier to search.
 fn compact(text: &Value) -> String {
     text.as_str().unwrap_or_default().split_whitespace().collect()
@@ -131,7 +142,7 @@ fn compare(args: &str, spacing_ms: u64, compare_rows: Comparison) {
 #[test]
 fn it_equals_the_replay_of_raft() {
     // The term of the entry at an index.
-    fn term_at<'a>(text: &'a str, index: usize) -> Option<&'a str> {
+    fn term_at(text: &str, index: usize) -> Option<&str> {
         let start: usize = between(between(text, "log:Log{", "}"), "index:", ",").parse().unwrap();
         let entry = text.split("Entry{term:").skip(1).nth(index.checked_sub(start + 1)?);
         Some(entry.map_or("", |entry| between(entry, "", ",")))

@@ -51,7 +51,7 @@ use seedstorm_model::property::PropertyInfo;
 use seedstorm_model::protocol::{BugInfo, GivenUp, OwnFact, Protocol, ProtocolInfo};
 
 pub use of_protocol::ProtocolRunner;
-pub use timeouts::{TightTimeout, tight_timeout};
+pub use timeouts::{TightTimeout, needed_settle_delay, tight_timeout};
 pub use typed::{TypedScenario, sim};
 
 /// Properties that the kernel checks itself, for every protocol.

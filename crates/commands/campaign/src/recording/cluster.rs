@@ -137,7 +137,7 @@ impl<'a> ClusterRecorder<'a> {
         }
     }
 
-    /// Records a node if it has changed. Returns whether the rows that its protocol gives it have.
+    /// Records a node if it has changed. Returns whether the protocol's own rows have changed.
     fn record(&mut self, run: &dyn ViewedRun, lane: usize, with_links: bool) -> bool {
         let (node, at) = (self.lanes[lane], run.now());
         let (condition, status) = run.node(node);

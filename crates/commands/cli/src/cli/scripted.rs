@@ -20,8 +20,10 @@ use crate::terminal::test_process::{self, VARIABLE};
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::rng::Seed;
 use seedstorm_base::time::{Span, Time};
-use seedstorm_campaign::runner::{ProtocolRunner, RunOptions, Runner, SimOf, prepare, sim};
-use seedstorm_kernel::panics::catch_panic;
+use seedstorm_campaign::runner::{
+    ProtocolRunner, RunOptions, Runner, SimOf, needed_settle_delay, prepare, sim, tight_timeout,
+};
+use seedstorm_kernel::panics::{catch_panic, fail};
 use seedstorm_kernel::scenario::{Document, Expect, FORMAT, Scenario, ScenarioError};
 use seedstorm_kernel::sim::{Ending, Outcome};
 use seedstorm_model::fault::links::{Cut, Links};
@@ -45,10 +47,11 @@ pub fn simulate<P: Protocol>(scenario: &str, seeds: Range<u64>, mut test: impl F
     }
     assert!(!seeds.is_empty(), "the range of seeds {seeds:?} is empty");
     for seed in seeds.map(Seed) {
-        let (scenario, plan) = match document(runner, scenario).and_then(|it| prepare(runner, &it, seed)) {
+        let (mut scenario, plan) = match document(runner, scenario).and_then(|it| prepare(runner, &it, seed)) {
             Ok(prepared) => prepared,
             Err(error) => panic!("the scenario is invalid: {error}"),
         };
+        scenario.settle_delay = scenario.settle_delay.or_else(|| needed_settle_delay(runner, &scenario));
         let mut cluster = Cluster::new(Script { drawn: plan.timeline.len(), scenario, plan });
         let tested = catch_panic(|| {
             test(&mut cluster);
@@ -141,19 +144,19 @@ impl<P: Protocol> Cluster<P> {
         self.sim.run_until(now + DELAY);
     }
 
-    #[track_caller]
     fn run_until(&mut self, until: Time) {
         while self.sim.step_until(until) {
             for (name, holds) in &mut self.invariants {
-                assert!(holds(self.sim.nodes()), "the invariant {name:?} is violated");
+                if !holds(self.sim.nodes()) {
+                    fail(Evidence::new(&format!("the invariant {name:?} is violated")));
+                }
             }
         }
     }
 
-    #[track_caller]
     fn expect_no_violation(&self) {
         if let Some(Violation { property, evidence, .. }) = self.sim.violation() {
-            panic!("{property} is violated: {evidence}");
+            fail(Evidence::new(&format!("{property} is violated: {evidence}")));
         }
     }
 }
@@ -201,8 +204,7 @@ impl Script {
 
     /// Saves the run of a test that has panicked at this instant, and returns the message for it.
     fn failure(&self, runner: &dyn Runner, seed: Seed, at: Time, panic: Evidence) -> String {
-        let message = panic.get("message").unwrap_or_default().to_owned();
-        let failure = format!("seed {seed} {}, at {at} of virtual time:\n{message}", panic.kind);
+        let failure = format!("seed {seed} fails at {at} of virtual time: {panic}");
         match self.save(runner, seed, Violation { property: "assertion".to_owned(), at, evidence: panic }) {
             Ok(files) => format!("{failure}\n{files}"),
             Err(error) => format!("{failure}\nno report was written: {}", error.message),
@@ -235,6 +237,8 @@ impl Script {
         let report = save_text(&with_ending(&path, ".report.html"), &page)?;
         let until = own.map(|failure| format!(" --until {}", failure.at)).unwrap_or_default();
         let watch = command(&format!("replay {}{until} --open", quote(&source)));
-        Ok(format!("report:   {}\nwatch it: {watch}", report.display()))
+        let tight = outcome.failure().filter(|_| is_violated).and_then(|it| tight_timeout(runner, scenario, &it));
+        let cause = tight.map(|tight| format!("likely cause: {tight}\n")).unwrap_or_default();
+        Ok(format!("{cause}report:   {}\nwatch it: {watch}", report.display()))
     }
 }

@@ -103,6 +103,14 @@ pub(super) fn settle_delay(scenario: &Scenario, timeouts: &[Timeout]) -> Option<
     against_recovery(scenario, &strict).filter(|tight| tight.late_per_thousand <= MOST).map(|tight| tight.allows)
 }
 
+/// The `settle_delay` that the timeouts of a scenario need, if its default is too long for them. It is for runs that
+/// get further faults after they were drawn.
+#[doc(hidden)]
+#[must_use]
+pub fn needed_settle_delay(runner: &dyn Runner, scenario: &Scenario) -> Option<Span> {
+    settle_delay(scenario, &runner.typed(scenario).ok()?.timeouts())
+}
+
 /// Whether a run fails to recover. A run that recovers keeps the default `settle_delay`, so that stored frequencies and
 /// baselines of its scenario stay valid.
 pub(super) fn fails_to_recover(runner: &dyn Runner, scenario: &Scenario, plan: &FaultPlan) -> bool {

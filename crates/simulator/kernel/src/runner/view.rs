@@ -26,7 +26,7 @@ pub trait ViewedRun {
     /// Number of events so far.
     fn events(&self) -> u64;
 
-    /// Whether a node is running, and its status if it has a memory.
+    /// Whether a node is running, and its status unless it is down.
     fn node(&self, node: NodeId) -> (Condition, Option<NodeStatus>);
 
     /// What happens to messages from one node to another.

@@ -5,7 +5,7 @@ use super::{CommitNode, Log, Outcome, Stage, Txn};
 use seedstorm_base::ids::NodeId;
 use seedstorm_model::view::{Cell, Row, ViewedNode};
 
-/// A node that is down is shown as its disk has it. Only three-phase commit can have `pre_committed` a transaction.
+/// A node that is down shows the state on its disk. Only three-phase commit can have `pre_committed` a transaction.
 pub(crate) fn rows<P: CommitNode>(it: &ViewedNode<'_, P>, pre_committed: fn(&P, Txn) -> bool) -> Vec<Row> {
     let Some(txn) = named(it).or_else(|| current(it)) else { return Vec::new() };
     let (log, is_marked) = (it.state.map_or(it.disk, P::log), it.is_in_evidence());
@@ -15,7 +15,7 @@ pub(crate) fn rows<P: CommitNode>(it: &ViewedNode<'_, P>, pre_committed: fn(&P, 
     let voted_yes = |log: &Log| log.prepared.contains_key(&txn) || log.outcomes.contains_key(&txn);
     let vote = match it.node != txn.coordinator && voted_yes(log) {
         true => Some(Cell { is_unsynced: !voted_yes(it.disk), is_marked, ..Cell::new("yes") }),
-        false => has_dropped.then(|| Cell { is_marked, ..Cell::new("no yes vote") }),
+        false => has_dropped.then(|| Cell { is_marked, ..Cell::new("no, or gave up") }),
     };
     let logged = |log: &Log| log.outcome(txn).or(log.given_up.contains(&txn).then_some(Outcome::Abort));
     let announced = ongoing.filter(|it| it.stage == Stage::Committing).map(|_| Outcome::Commit);

@@ -9,7 +9,7 @@ use seedstorm_model::view::{Cell, Row, ViewedNode};
 
 const SLOTS_SHOWN: u64 = 6;
 
-/// A node that is down is shown as its disk has it.
+/// A node that is down shows the state on its disk.
 pub(super) fn rows<M: StateMachine>(it: &ViewedNode<'_, MultiPaxos<M>>) -> Vec<Row> {
     let log_of = |node| it.nodes.get(node).map_or(&it.nodes.disk(node).log, |view| &view.state.log);
     let (disk, log) = (it.disk, log_of(it.node));

@@ -3,7 +3,7 @@
 use super::{Ballot, Paxos, Proposal};
 use seedstorm_model::view::{Cell, Row, ViewedNode};
 
-/// A node that is down is shown as its disk has it.
+/// A node that is down shows the state on its disk.
 pub(super) fn rows(it: &ViewedNode<'_, Paxos>) -> Vec<Row> {
     let (acceptor, is_marked) = (it.state.map_or(*it.disk, |state| state.acceptor), it.is_in_evidence());
     let accepted = |proposal: Proposal| Cell {
@@ -17,7 +17,7 @@ pub(super) fn rows(it: &ViewedNode<'_, Paxos>) -> Vec<Row> {
     let attempt = attempt.map(|own| format!("{:?}, promised by {}", own.ballot, own.promises.len()));
     vec![
         promise(acceptor.promised, it.disk.promised, is_marked),
-        Row::new("accepted: value in ballot", acceptor.accepted.map(accepted)),
+        Row::new("accepted: value in ballot", acceptor.accepted.map(accepted).or(nothing(is_marked))),
         Row::new("decision", decision.map(|value| Cell { is_final: true, is_marked, ..Cell::new(value) })),
         Row::new("own ballot", attempt.map(Cell::new)),
     ]
@@ -27,5 +27,10 @@ pub(super) fn rows(it: &ViewedNode<'_, Paxos>) -> Vec<Row> {
 pub(crate) fn promise(ballot: Ballot, on_disk: Ballot, is_marked: bool) -> Row {
     let text = format!("{ballot:?}");
     let cell = Cell { text, epoch: Some(ballot.round), is_unsynced: ballot != on_disk, is_marked, ..Cell::default() };
-    Row::new("promised: round.node", (ballot != Ballot::default()).then_some(cell))
+    Row::new("promised: round.node", (ballot != Ballot::default()).then_some(cell).or(nothing(is_marked)))
+}
+
+/// A violation marks a missing value too, because the node may have forgotten it.
+fn nothing(is_marked: bool) -> Option<Cell> {
+    is_marked.then(|| Cell { is_marked, ..Cell::default() })
 }

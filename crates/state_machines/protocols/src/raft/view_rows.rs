@@ -8,7 +8,7 @@ use seedstorm_model::view::{Cell, Row, ViewedNode};
 
 const ENTRIES_SHOWN: u64 = 9;
 
-/// `vote` is the one in the node's memory, if that is known. A node that is down is shown as its disk has it.
+/// `vote` is the one in the node's memory, if that is known. A node that is down shows the state on its disk.
 pub(super) fn rows<P: RaftNode>(it: &ViewedNode<'_, P>, vote: Option<Option<NodeId>>) -> Vec<Row> {
     let (memory, disk) = (it.state.map(P::raft), P::raft_disk(it.disk));
     let term = memory.as_ref().map_or(disk.hard.term, |raft| raft.term);

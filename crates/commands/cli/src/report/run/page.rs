@@ -95,6 +95,7 @@ impl Page<'_> {
             ("excerpt", write_to_string(|page| self.write_excerpt(page))),
             ("names", Escaped(serde_json::Value::from(self.run.names().0)).to_string()),
             ("run", run.to_owned()),
+            ("is_stopped", (*self.verdict == RunVerdict::CutShort).to_string()),
             ("cluster", cluster.to_owned()),
             ("script", SCRIPT.concat()),
         ]);

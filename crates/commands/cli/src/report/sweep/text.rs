@@ -82,9 +82,10 @@ pub(crate) fn text_for(
     out.into_text()
 }
 
-/// Whether several cells all have the same value of a figure that counts no violations.
+/// Whether several cells all show the same value of a figure that counts no violations.
 fn is_constant(results: &Results, figure: &str) -> bool {
-    let value = |cell: &Cell| cell.figure(figure).map(|figure| figure.value);
+    let notation = Notation::of(results, figure);
+    let value = |cell: &Cell| cell.figure(figure).map(|figure| notation.known_value(&figure));
     let is_alike =
         matches!(&results.cells[..], [first, _, ..] if results.cells.iter().all(|it| value(it) == value(first)));
     is_alike && !is_violation(figure)

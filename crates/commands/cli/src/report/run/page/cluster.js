@@ -5,7 +5,7 @@ const MOST_NODES = 9, MOST_COLUMNS = 24, ALIGNED_CHARS = 8;
 /** The bits of a cell's flags, with their classes and their meanings. */
 const CELL_FLAGS = [["final", "committed or decided"], ["unsynced", "not on the disk"], ["wrong", "a false belief"], ["marked", "part of the violation"]];
 
-const CONDITIONS = { not_started: "not started", paused: "paused", down: "down", stopped: "stopped for good" };
+const CONDITIONS = { not_started: "not started", paused: "paused", down: "down", stopped: "stopped permanently" };
 
 /** Creates an element with these classes and children. Strings become text. */
 function element(tag, className, ...children) {
@@ -69,14 +69,15 @@ class Cluster {
 
   draw() {
     const { run, state: { at } } = this, is_recorded = at >= this.from;
-    const nodes = is_recorded ? this.shown.filter((lane) => this.frames[lane].length > 0).map((lane) => this.node_at(lane, at)) : [];
+    const all = this.frames.flatMap((frames, lane) => (is_recorded && frames.length > 0 ? [this.node_at(lane, at)] : []));
+    const [nodes, hidden] = [true, false].map((is_shown) => all.filter(({ lane }) => this.shown.includes(lane) === is_shown));
     const is_violated = run.violation !== null && at >= run.violation.at;
     by_id("cluster").classList.toggle("violated", is_violated);
     by_id("cluster-note").textContent = this.note(at);
     const key = `${is_violated} ${nodes.map(({ lane, frame }) => `${lane}:${frame}`)}`;
     if (key !== this.key) this.draw_table(nodes);
     this.key = key;
-    by_id("traffic").replaceChildren(...this.network.draw(nodes, at));
+    by_id("traffic").replaceChildren(...this.network.draw(nodes, hidden, at));
     const latest = this.sentences.findLast((sentence) => sentence.at <= at)?.at;
     for (const { link, at } of this.sentences) link.parentElement.classList.toggle("current", at === latest);
   }

@@ -183,7 +183,7 @@ async function main() {
   if (run.violation) past.value = "violation";
   update_past();
   whole();
-  if (!follow_link()) { if (run.violation) to_violation(); else show_position(); }
+  if (!follow_link()) { if (run.violation) to_violation(); else go({ at: by_id("is-stopped").value === "true" ? run.end : player?.cluster.from ?? 0 }); }
   diagram.draw();
   overview.draw();
   course.draw();

@@ -28,6 +28,7 @@ class Network {
     this.sent = Float64Array.from(from, (i) => run.at[i]);
     this.is_lost = (i) => run.what[i] === lost || run.what[i] === cut || (run.what[i + 1] === dropped && run.sending[i + 1] === i);
     const latencies = this.sent.map((sent, k) => (to[k] < 0 ? 0 : run.at[to[k]] - sent)).filter((latency) => latency > 0).sort();
+    this.unfinished = [...to.keys()].filter((k) => to[k] < 0);
     this.usual_latency = latencies[latencies.length >> 1] ?? 1e6;
   }
 
@@ -36,7 +37,10 @@ class Network {
     const { run, sent, usual_latency } = this, { from, to } = run.messages, found = [];
     // A loss takes no time, so it stays visible for a while.
     const lingers = 2 * usual_latency, earliest = at - run.longest_latency - lingers;
-    for (let k = count_until(sent, at) - 1; k >= 0 && sent[k] >= earliest; k--) {
+    const [first, end] = [count_until(sent, earliest - 1), count_until(sent, at)];
+    const recent = Array.from({ length: end - first }, (_, k) => first + k);
+    // A clog may hold a message from any earlier instant until the run ends.
+    for (const k of [...this.unfinished.filter((k) => k < first), ...recent].reverse()) {
       const is_open = to[k] < 0, ends = is_open ? sent[k] + 2 * Math.max(usual_latency, run.end - sent[k]) : run.at[to[k]];
       const is_lost = !is_open && ends <= at && this.is_lost(to[k]);
       if (at > ends + (is_lost ? lingers : 0)) continue;
@@ -46,8 +50,8 @@ class Network {
     return found;
   }
 
-  /** Draws these nodes at an instant. Returns a list item for each of the first messages. */
-  draw(nodes, at) {
+  /** Draws these nodes at an instant. Of the `hidden` ones, only cut links are listed. Returns a list item for each of the first messages. */
+  draw(nodes, hidden, at) {
     const angle = (k) => (2 * Math.PI * k) / nodes.length, radius = nodes.length > 1 ? RING_RADIUS : 0;
     const places = new Map(nodes.map(({ lane }, k) => [lane, [radius * Math.sin(angle(k)), -radius * Math.cos(angle(k))]]));
     const is_shown = ({ sender, receiver }) => places.has(sender) || places.has(receiver);
@@ -55,7 +59,8 @@ class Network {
     const links = nodes.flatMap((a, k) => nodes.slice(k + 1).flatMap((b) => this.link(a, b, places)));
     const flights = messages.slice(0, MOST_MESSAGES).flatMap((message) => this.flight(message, places, labels));
     this.svg.replaceChildren(...links, ...nodes.map((node) => this.node(node, places.get(node.lane))), ...flights);
-    return this.list(nodes, messages, at);
+    const to_shown = (lanes) => lanes.filter((lane) => places.has(lane));
+    return this.list([...nodes, ...hidden.map(({ lane, cut, clogged }) => ({ lane, cut: to_shown(cut), clogged: to_shown(clogged) }))], messages, at);
   }
 
   /** The ends of the way between two lanes, at the rims of their nodes. Clients and hidden nodes are outside the ring. */
