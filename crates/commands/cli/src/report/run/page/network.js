@@ -5,7 +5,7 @@ const MOST_MESSAGES = 200, MOST_LISTED = 7;
 
 /** Creates an SVG element with these attributes and this text. */
 function shape(tag, attributes, text = "") {
-  const made = document.createElementNS("http://www.w3.org/2000/svg", tag);
+  const made = document.createElementNS(by_id("network").namespaceURI, tag);
   for (const [name, value] of Object.entries(attributes)) made.setAttribute(name, value);
   made.textContent = text;
   return made;
