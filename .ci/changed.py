@@ -55,8 +55,7 @@ PARTS = {
     "crates/simulator/kernel": "stored",
     "docs": "guide",
     # These pages are doctests.
-    "docs/src/how-to/test": "guide unit",
-    "docs/src/how-to/workload": "guide unit",
+    "docs/src/how-to/rust": "guide unit",
     "docs/src/tutorials/first-protocol": "guide unit",
     "tests/stored": "stored",
 }

@@ -58,10 +58,6 @@ pub use seedstorm_operations as operations;
 #[doc = include_str!("../docs/src/tutorials/first-protocol.md")]
 struct FirstProtocol;
 
-#[cfg(doctest)]
-#[doc = include_str!("../docs/src/how-to/workload.md")]
-struct OwnWorkload;
-
 #[cfg(all(doctest, feature = "raft"))]
-#[doc = include_str!("../docs/src/how-to/test.md")]
-struct ShortTests;
+#[doc = include_str!("../docs/src/how-to/rust.md")]
+struct Recipes;

@@ -74,7 +74,7 @@ fn the_program_on_a_log_is_that_of_the_examples() {
     let read = |name: &str| std::fs::read_to_string(root().join(name)).unwrap();
     let example = read("examples/own_machine/main.rs");
     assert!(
-        read("docs/src/how-to/log.md").contains(example.trim_end()),
+        read("docs/src/how-to/rust.md").contains(example.trim_end()),
         "copy examples/own_machine/main.rs to the page"
     );
 }
