@@ -1,5 +1,6 @@
 //! `guide`: prints the table of contents, a page or a section of the guide, or searches it.
 
+mod moved;
 mod sections;
 
 use crate::report::terminal::{Table, TextReport, TextStyle, clipped, wrapped};
@@ -45,9 +46,9 @@ fn page(word: &str) -> Result<&'static str, CliError> {
     let link = link.strip_suffix(".md").unwrap_or(link);
     let last = |name: &'static str| name.rsplit('/').next().unwrap_or(name);
     let found: Vec<(&str, &str)> = shipped::pages().filter(|&(name, _)| name == link || last(name) == link).collect();
-    match found[..] {
-        [(_, text)] => Ok(text),
-        [] => {
+    match (&found[..], moved_page(link)) {
+        (&[(_, text)], _) | (_, Some(text)) => Ok(text),
+        ([], None) => {
             let advice = closest_name(link, shipped::page_names().map(last)).map_or_else(
                 || format!("search for it with `{}`", command(&format!("guide --search {}", quote(word)))),
                 |name| format!("did you mean {name:?}?"),
@@ -59,6 +60,14 @@ fn page(word: &str) -> Result<&'static str, CliError> {
             Err(CliError::input(format!("several pages are called {word:?}; name one: {}", names.join(", "))))
         }
     }
+}
+
+/// The text that replaces a page of an earlier version.
+fn moved_page(old_name: &str) -> Option<&'static str> {
+    let link = moved::link(old_name)?;
+    let (name, anchor) = link.split_once('#').unwrap_or((link, ""));
+    let (_, text) = shipped::pages().find(|&(page, _)| page == name)?;
+    Some(sections::with_subsections(text, anchor).unwrap_or(text))
 }
 
 /// Prints the section of a page that a link names after its `#`, or else the whole page.
