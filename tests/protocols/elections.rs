@@ -1,4 +1,4 @@
-//! Compares the duration of the first election with published figures: Figure 9.9 of Ongaro's thesis, five nodes on a
+//! Compares the duration of the first election with the model behind Figure 9.9 of Ongaro's thesis: five nodes on a
 //! wide-area network. One-way latency is uniform in 30–40 ms, timeouts in 300–600 ms, and all timers start at the
 //! beginning of the run. The regular test runs 10,000 elections per row; the campaign runs 50,000, or 500,000 with:
 //!
@@ -77,12 +77,12 @@ fn measure(failed: u32, elections: u64) -> (f64, [f64; 4]) {
     (times.iter().sum::<f64>() / elections as f64, SHARES.map(quantile))
 }
 
-fn relative_error(measured: f64, published: f64) -> f64 {
-    (measured / published - 1.0).abs()
+fn relative_error(measured: f64, expected: f64) -> f64 {
+    (measured / expected - 1.0).abs()
 }
 
 #[test]
-fn election_times_match_the_published_figures() {
+fn election_times_match_the_model_of_the_thesis() {
     for row in ROWS {
         let (mean, quantiles) = measure(row.failed, 10_000);
         assert!(relative_error(mean, row.mean) < 0.03, "{} failed: mean {mean} instead of {}", row.failed, row.mean);
@@ -94,7 +94,7 @@ fn election_times_match_the_published_figures() {
 
 #[test]
 #[ignore = "slow; `.ci/run all` runs it"]
-fn election_times_of_a_campaign_match_the_published_figures() {
+fn election_times_of_a_campaign_match_the_model_of_the_thesis() {
     println!("{:>6} {:>24} {:>24} {:>24} {:>24} {:>24}", "failed", "mean", "p50", "p90", "p99", "p99.9");
     // Percentiles of the smaller sample vary about three times as much.
     let (elections, tolerance) = if crate::wants_whole_tables() { (500_000, 0.03) } else { (50_000, 0.05) };
@@ -102,14 +102,14 @@ fn election_times_of_a_campaign_match_the_published_figures() {
     for row in ROWS {
         let (mean, quantiles) = measure(row.failed, elections);
         print!("{:>6}", row.failed);
-        let published = std::iter::once(row.mean).chain(row.quantiles);
-        for (measured, published) in std::iter::once(mean).chain(quantiles).zip(published) {
-            worst = worst.max(relative_error(measured, published));
-            print!(" {:>24}", format!("{measured:.1} ({published}, {:+.2} %)", (measured / published - 1.0) * 100.0));
+        let expected = std::iter::once(row.mean).chain(row.quantiles);
+        for (measured, expected) in std::iter::once(mean).chain(quantiles).zip(expected) {
+            worst = worst.max(relative_error(measured, expected));
+            print!(" {:>24}", format!("{measured:.1} ({expected}, {:+.2} %)", (measured / expected - 1.0) * 100.0));
         }
         println!();
     }
-    assert!(worst < tolerance, "{:.2} % away from the published figure", worst * 100.0);
+    assert!(worst < tolerance, "{:.2} % away from the model", worst * 100.0);
 }
 
 /// n2 waits less long for a leader than its group does, so it is always elected first.

@@ -399,7 +399,7 @@ mod tests {
     }
 
     #[test]
-    fn quorum_availability_matches_published_tables() {
+    fn quorum_availability_matches_known_values() {
         let table = [
             (1, 9, 0.9),
             (3, 9, 0.972),
@@ -435,7 +435,7 @@ mod tests {
     }
 
     #[test]
-    fn nfd_s_mistake_rates_match_the_published_table() {
+    fn nfd_s_mistake_rates_match_known_values() {
         for (shift, expected) in
             [("50us", 11.07), ("100us", 60.59), ("500us", 101.01), ("1050us", 1106.8), ("2ms", 10_101.0)]
         {
@@ -469,7 +469,7 @@ mod tests {
     }
 
     #[test]
-    fn queues_match_the_published_table() {
+    fn queues_match_known_values() {
         let table = [(50, 1.2657, 2.0), (70, 1.6145, 10.0 / 3.0), (80, 1.9474, 5.0), (90, 2.6141, 10.0)];
         for (load, two, one) in table {
             for (balance, expected) in [("two_choices", two), ("random", one)] {
