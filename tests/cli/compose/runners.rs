@@ -1,4 +1,4 @@
-//! The hooks for Mocha, Jasmine, RSpec, Minitest, Playwright Test, Bruno and PHPUnit.
+//! The hooks for Mocha, Jasmine, RSpec, Minitest, trial, Playwright Test, Bruno and PHPUnit.
 
 use super::suite_results::{failures, reproducers, starts_in_boot, with_test};
 use super::{expect, project};
@@ -45,6 +45,20 @@ fn jasmine_rspec_and_minitest_report_each_test() {
             let lab = with_test(&format!("env NODE_PATH=/usr/share/nodejs {program} {}", file.0), &[file]);
             assert_eq!(failures(&reproducers(&lab)), [expected]);
         }
+    }
+}
+
+#[test]
+#[ignore = "each worker of trial takes seconds to start"]
+fn trial_reports_each_test_also_from_its_workers() {
+    if !require("/usr/bin/trial3") {
+        return;
+    }
+    let tests = "from twisted.trial import unittest\nclass Sums(unittest.TestCase):\n  def test_adds(self): pass\n  \
+                 def test_errs(self): self.fail('no sum')";
+    for option in ["", "--jobs=2"] {
+        let lab = with_test(&format!("/usr/bin/python3 -m twisted.trial {option} sums"), &[("sums.py", tests)]);
+        assert_failures(&lab, &["sums.Sums.test_errs | FailTest: no sum (sums.py:4)"]);
     }
 }
 

@@ -365,7 +365,11 @@ pub fn is_runner(words: &[&str]) -> bool {
             !line.trim().contains([';', '&', '|', '\n', '`', '('])
                 && is_runner(&line.split_whitespace().collect::<Vec<_>>())
         }
-        ("pytest" | "py.test" | "unittest" | "jest" | "vitest" | "gotestsum" | "jasmine" | "rspec", _) => true,
+        (
+            "pytest" | "py.test" | "unittest" | "trial" | "twisted.trial" | "jest" | "vitest" | "gotestsum" | "jasmine"
+            | "rspec",
+            _,
+        ) => true,
         ("uv" | "poetry" | "pipenv" | "coverage", ["run", rest @ ..]) => is_runner(rest),
         ("env" | "bundle" | "exec" | "npx" | "python" | "-m" | "-u" | "-B", _) => is_runner(args),
         ("node", _) => args.contains(&"--test") || is_runner(args),

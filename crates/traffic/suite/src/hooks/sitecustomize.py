@@ -1,4 +1,4 @@
-"""Reports the tests of pytest and unittest to seedstorm. It must load in every version of Python."""
+"""Reports the tests of pytest, unittest and trial to seedstorm. It must load in every version of Python."""
 import os
 import sys
 import time
@@ -168,8 +168,12 @@ def name_of(test):
 def send_error(test, error, detail=""):
     import traceback
 
-    frames = ["%s:%s" % (frame.f_code.co_filename, line) for frame, line in traceback.walk_tb(error[2])]
-    message = "".join(traceback.format_exception_only(error[0], error[1])).rstrip()
+    if isinstance(error, tuple):
+        frames = ["%s:%s" % (frame.f_code.co_filename, line) for frame, line in traceback.walk_tb(error[2])]
+        message = "".join(traceback.format_exception_only(error[0], error[1])).rstrip()
+    else:  # Twisted's `Failure`.
+        frames = ["%s:%s" % (frame[1], frame[2]) for frame in error.frames]
+        message = "%s: %s" % (error.type.__name__, error.getErrorMessage())
     if type(test).__name__ == "_FailedTest":  # Its message is the traceback of an import.
         frames, message = [message], message.splitlines()[-1]
     send("failed", name_of(test), message[:4000] + detail, "\n".join(frames))
@@ -186,8 +190,8 @@ OBSERVERS = {
     "startTest": lambda test: send("start", name_of(test)),
     "stopTest": lambda test: send("passed" if name_of(test) in with_passed_subtest else "stop", name_of(test)),
     "addSuccess": lambda test: send("passed", name_of(test)),
-    "addExpectedFailure": lambda test, error: send("passed", name_of(test)),
-    "addUnexpectedSuccess": lambda test: send("failed", name_of(test), "unexpected success"),
+    "addExpectedFailure": lambda test, *details: send("passed", name_of(test)),
+    "addUnexpectedSuccess": lambda test, *details: send("failed", name_of(test), "unexpected success"),
     "addSkip": lambda test, reason: send("skipped", name_of(test), reason),
     "addError": send_error,
     "addFailure": send_error,
@@ -216,23 +220,26 @@ def watch_random(module):
             setattr(module, name, wrapper)
 
 
-def watch_unittest(module):
+def watch_runner(runner):
+    """Observes a class that has the methods of unittest's `TextTestRunner`."""
     hide()
-    original = module.TextTestRunner.run
+    original = runner.run
 
     def run(self, test):
         if not claim():
             return original(self, test)
-        make_result = self._makeResult
+        # The instances of trial's runners accept no new attribute.
+        own, make_result = type(self), type(self)._makeResult
 
-        def make_observed_result():
-            result = make_result()
+        def make_observed_result(self):
+            own._makeResult = make_result  # A test may start another runner.
+            result = make_result(self)
             for name, observer in OBSERVERS.items():
                 if hasattr(result, name):
                     setattr(result, name, observed(getattr(result, name), observer))
             return result
 
-        self._makeResult = make_observed_result
+        own._makeResult = make_observed_result
         send_ready()
         try:
             result = original(self, test)
@@ -240,16 +247,22 @@ def watch_unittest(module):
                 send("abort")
             return result
         finally:
-            self._makeResult = make_result
+            own._makeResult = make_result
             release()
 
-    module.TextTestRunner.run = run
+    runner.run = run
 
 
 class Finder:
     """Changes a module once it has been imported."""
 
-    waiting = {"_pytest.config": watch_pytest, "unittest.runner": watch_unittest, "random": watch_random}
+    waiting = {
+        "_pytest.config": watch_pytest,
+        "unittest.runner": lambda module: watch_runner(module.TextTestRunner),
+        "twisted.trial.runner": lambda module: watch_runner(module.TrialRunner),
+        "twisted.trial._dist.disttrial": lambda module: watch_runner(module.DistTrialRunner),
+        "random": watch_random,
+    }
 
     def find_spec(self, name, path=None, target=None):
         watch = self.waiting.pop(name, None)
