@@ -352,6 +352,21 @@ fn init_proposes_the_suite() {
 }
 
 #[test]
+fn init_prefers_the_tests_of_python_to_those_of_its_extension() {
+    let lab = without_compose(&[("Cargo.toml", "[workspace]"), ("tox.ini", "commands = trial tests")]);
+    assert_has(&expect(&lab, 0, "init").out, &["command: trial tests"]);
+}
+
+#[test]
+fn init_proposes_postgres_for_an_image_with_extensions() {
+    if require("/usr/lib/postgresql") {
+        let workflow = "jobs: {test: {services: {db: {image: 'postgis/postgis:16-3.4'}}}}";
+        let lab = without_compose(&[(".github/workflows/ci.yml", workflow)]);
+        assert_has(&expect(&lab, 0, "init --installed").out, &["command: sh postgres.seedstorm.sh"]);
+    }
+}
+
+#[test]
 fn init_accepts_a_workflow() {
     let workflow =
         "jobs: {test: {env: {A: '${{ matrix.a }}'}, services: {cache: {image: redis}, web: {image: nginx}}}}";

@@ -36,10 +36,14 @@ pub struct Proposal {
     has_installed: bool,
 }
 
-/// The last part of an image's name, without its tag.
+/// The images that add extensions to that of PostgreSQL, and keep its variables and its start script.
+const POSTGRES_VARIANTS: [&str; 3] = ["pgvector", "postgis", "timescaledb"];
+
+/// The last part of an image's name, without its tag. A variant of PostgreSQL counts as `postgres`.
 fn image_name(image: &str) -> &str {
     let name = image.rsplit('/').next().unwrap_or_default();
-    name.split([':', '@']).next().unwrap_or_default()
+    let name = name.split([':', '@']).next().unwrap_or_default();
+    if POSTGRES_VARIANTS.contains(&name) { "postgres" } else { name }
 }
 
 /// The arguments of the server, if the service starts the server of its image.

@@ -15,8 +15,6 @@ type Rules = [(&'static str, &'static str, &'static str)];
 
 const TESTS: &Rules = &[
     ("go.mod", "", "go test ./..."),
-    ("Cargo.toml", "[workspace]", "cargo test --workspace"),
-    ("Cargo.toml", "", "cargo test"),
     ("mvnw", "", "./mvnw test"),
     ("pom.xml", "", "mvn test"),
     ("gradlew", "", "./gradlew --offline --no-daemon test"),
@@ -28,6 +26,10 @@ const TESTS: &Rules = &[
     ("tox.ini", "pytest", "pytest"),
     ("requirements.txt", "pytest", "pytest"),
     ("manage.py", "django", "python3 manage.py test"),
+    ("tox.ini", "trial", "trial tests"),
+    // A Python project with an extension in Rust, such as Synapse, has most of its tests in Python.
+    ("Cargo.toml", "[workspace]", "cargo test --workspace"),
+    ("Cargo.toml", "", "cargo test"),
     (".rspec", "", "bundle exec rspec"),
     ("phpunit.xml", "", "vendor/bin/phpunit"),
     ("phpunit.xml.dist", "", "vendor/bin/phpunit"),

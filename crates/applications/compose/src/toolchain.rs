@@ -39,9 +39,11 @@ const CACHES: [(&str, &str); 8] = [
     ("Gemfile", ".local/share/gem/ruby"),
 ];
 /// The variables that keep package managers away from the network, each after the file of the projects that need it.
-const OFFLINE: [(&str, &str, &str); 5] = [
+const OFFLINE: [(&str, &str, &str); 6] = [
     ("package.json", "npm_config_offline", "true"),
     ("package.json", "npm_config_update_notifier", "false"),
+    // pnpm 11 installs all packages again before it runs a script, because the project has another path in a machine.
+    ("pnpm-lock.yaml", "pnpm_config_verify_deps_before_run", "false"),
     ("uv.lock", "UV_NO_SYNC", "1"),
     ("uv.lock", "UV_OFFLINE", "1"),
     // Maven would refuse artifacts from a mirror that only the user's `settings.xml` names. Its own JVM runs too
