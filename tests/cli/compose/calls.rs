@@ -38,7 +38,7 @@ pub(super) fn application(services: &[&str]) -> Sandbox {
     project(&format!("services:\n{}", services.concat()), FILES)
 }
 
-fn with_store(test: &str, settings_of_api: &str) -> Sandbox {
+pub(super) fn with_store(test: &str, settings_of_api: &str) -> Sandbox {
     application(&[
         &python("store", "store.py", ""),
         &python("api", "api.py", settings_of_api),

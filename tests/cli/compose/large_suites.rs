@@ -1,6 +1,6 @@
-//! The seeds of a suite with many tests.
+//! The seeds and the broken calls of a suite with many tests.
 
-use super::calls::PYTHON;
+use super::calls::{PYTHON, findings, with_store};
 use super::suite_results::{saved, with_test};
 use super::{assert_has, expect};
 use crate::require::require;
@@ -35,4 +35,26 @@ fn seeds_go_to_the_test_that_has_a_thread_and_end_with_it() {
     assert_has(&report, &["most seeds end with the test that they delay", "1 always failing test"]);
     let checked = expect(&lab, 1, "test --seeds 12 --no-reports --no-shrink --force --recheck-every 4").out;
     assert_has(&checked, &["3 seeds re-run in another process: identical"]);
+}
+
+const WITH_REQUESTS: &str = "import unittest
+from web import call
+class Tests(unittest.TestCase):
+    def test_last(self):
+        self.assertEqual([call('api', f'{method} /notes/7') for method in ('PUT', 'GET')], [200, 200])
+for number in range(110):
+    setattr(Tests, f'test_a{number}', lambda self, number=number: number or call('api', 'GET /alerts'))
+unittest.main()
+";
+
+#[test]
+fn calls_are_broken_also_in_the_tests_that_the_trial_run_leaves_out() {
+    if require(PYTHON) {
+        let lab = with_store("many.py", ", x-seedstorm: {exempt: kill}");
+        lab.write("many.py", WITH_REQUESTS);
+        lab.write("compose.yaml", &lab.read("compose.yaml").replace("-S many.py", "many.py"));
+        let said = expect(&lab, 1, "test --jobs 2 --no-reports --no-shrink --results results.json");
+        assert_has(&said.err, &["111 tests"]);
+        assert_eq!(findings(&lab), ["false_success PUT /notes/#"]);
+    }
 }

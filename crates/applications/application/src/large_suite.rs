@@ -13,6 +13,7 @@ use seedstorm_model::process::jitter::DelayPoint;
 use seedstorm_oracle::experiment::LARGE_SUITE;
 
 use crate::lifecycle::TrialReport;
+use crate::settings::Settings;
 pub use crate::settings::{Extent, LargeSuite, TestProfile};
 use crate::spec::Application;
 use crate::stored;
@@ -146,6 +147,13 @@ pub fn narrow(scenario: &mut Scenario, Seed(seed): Seed) -> Result<bool, Scenari
         settings.last_test = last_test.or(settings.last_test.take());
     })?;
     Ok(true)
+}
+
+/// Lets the scenario of seed 0, which may end with the last test of the trial run, go through the whole suite.
+pub fn restore_later_tests(settings: &mut Settings) {
+    if let Some(Extent::Begun(last)) = settings.large_suite.as_ref().map(|suite| &suite.extent) {
+        settings.last_test.take_if(|test| test == last);
+    }
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use std::any::Any;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use seedstorm_application::lifecycle::Lifecycle;
-use seedstorm_application::stored;
+use seedstorm_application::{large_suite, stored};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::runner::Runner;
 use seedstorm_kernel::runner::live::LiveRun;
@@ -78,7 +78,10 @@ impl<'a> Runs<'a> {
         let mut scenario = Scenario { faults: Faults::default(), run_for: LONGEST_RUN, ..scenario.clone() };
         // A program that restarts from a snapshot would see its clock jump by minutes.
         scenario.boot.iter_mut().for_each(|boot| boot.snapshot_every = Some(Span::ZERO));
-        stored::edit(&mut scenario.params, |settings| (settings.quiet_after, settings.traffic) = (None, None))?;
+        stored::edit(&mut scenario.params, |settings| {
+            (settings.quiet_after, settings.traffic) = (None, None);
+            large_suite::restore_later_tests(settings);
+        })?;
         let plan = FaultPlan { boot: plan.boot, ..FaultPlan::without_faults(plan.seeds) };
         Ok(Self { runner, scenario, plan, stepping, stop })
     }
