@@ -54,7 +54,7 @@ struct Watch {
 }
 
 scoped_tls::scoped_thread_local!(static STOP: AtomicBool);
-scoped_tls::scoped_thread_local!(static HURRY: Instant);
+scoped_tls::scoped_thread_local!(static HURRY: TrialDeadlines);
 scoped_tls::scoped_thread_local!(static WATCH: Watch);
 
 static SLOW_RUNS: Mutex<Vec<(ThreadId, SlowRun)>> = Mutex::new(Vec::new());
@@ -90,18 +90,28 @@ pub fn check_cancelled() {
     }
 }
 
-/// Asks the trial runs that `act` makes to leave out the tests of a suite that remain at this instant.
-pub fn hurrying<T>(after: Option<Instant>, act: impl FnOnce() -> T) -> T {
+/// When the trial run of a suite leaves out its remaining tests.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct TrialDeadlines {
+    /// This applies if the run that records the calls will go through all tests anyway.
+    pub before_recording: Instant,
+    /// This applies if the seeds will end with the same test.
+    pub otherwise: Instant,
+}
+
+/// Gives these deadlines to the trial runs that `act` makes.
+pub fn hurrying<T>(after: Option<TrialDeadlines>, act: impl FnOnce() -> T) -> T {
     match after {
         Some(after) => HURRY.set(&after, act),
         None => act(),
     }
 }
 
-/// Whether that instant has passed.
+/// Whether the deadline of the trial run on this thread has passed.
 #[must_use]
-pub fn is_hurried() -> bool {
-    HURRY.is_set() && HURRY.with(|after| Instant::now() >= *after)
+pub fn is_hurried(precedes_recording: bool) -> bool {
+    let deadline = |all: &TrialDeadlines| if precedes_recording { all.before_recording } else { all.otherwise };
+    HURRY.is_set() && Instant::now() >= HURRY.with(deadline)
 }
 
 /// Makes the run that `run` makes visible to [`slowest`] while it is slow.

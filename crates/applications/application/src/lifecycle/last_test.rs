@@ -18,13 +18,15 @@ pub(super) struct LastTest {
 
 /// Whether a client sends HTTP, a push to Redis, or a TLS handshake that may hide either.
 pub(super) fn is_request(packet: &Packet) -> bool {
-    let PacketContent::Data(_, bytes) = &packet.content else { return false };
-    let method = bytes.iter().take_while(|byte| byte.is_ascii_uppercase()).count();
+    matches!(&packet.content, PacketContent::Data(_, bytes) if !packet.is_from_server && begins_request(bytes))
+}
+
+/// A word in capitals is not enough for HTTP, because a later segment of a long SQL statement can begin with one.
+fn begins_request(bytes: &[u8]) -> bool {
+    let (method, rest) = bytes.split_at(bytes.iter().take_while(|byte| byte.is_ascii_uppercase()).count());
+    let has_target = [" /", " http", " * HTTP/"].iter().any(|start| rest.starts_with(start.as_bytes()));
     let has_push = || bytes.windows(4).any(|it| it.eq_ignore_ascii_case(b"push") || it.eq_ignore_ascii_case(b"xadd"));
-    !packet.is_from_server
-        && (method >= 3 && bytes.get(method) == Some(&b' ')
-            || bytes.starts_with(b"*") && has_push()
-            || bytes.starts_with(&[0x16, 3]))
+    method.len() >= 3 && has_target || bytes.starts_with(b"*") && has_push() || bytes.starts_with(&[0x16, 3])
 }
 
 impl Lifecycle {
@@ -56,7 +58,7 @@ impl Lifecycle {
                     *(if test.status == Status::Passed { &mut state.passed } else { &mut state.failed }) += 1;
                     let has_seen_enough = is_short && state.passed >= LARGE_SUITE.max(state.failed);
                     let is_last = !is_trial && settings.last_test.as_ref() == Some(&test.name);
-                    let is_hurried = is_trial && state.passed > 0 && activity::is_hurried();
+                    let is_hurried = is_trial && state.passed > 0 && activity::is_hurried(is_short);
                     self.agenda.report.was_hurried = is_hurried;
                     state.ended = (has_seen_enough || is_last || is_hurried).then(|| test.name.clone());
                 }
@@ -66,6 +68,21 @@ impl Lifecycle {
                 }
                 _ => {}
             }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::begins_request;
+
+    #[test]
+    fn parts_of_sql_statements_are_no_requests() {
+        for request in ["PUT /a HTTP/1.1", "GET http://shop/ HTTP/1.1", "PRI * HTTP/2.0", "*3\r\n$5\r\nRPUSH"] {
+            assert!(begins_request(request.as_bytes()), "{request}");
+        }
+        for other in ["NOT NULL, name TEXT", "SELECT * FROM rooms", "TABLE", "*2\r\n$3\r\nGET", ""] {
+            assert!(!begins_request(other.as_bytes()), "{other}");
         }
     }
 }

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use seedstorm_kernel::activity::{self, SlowRun};
+use seedstorm_kernel::activity::{self, SlowRun, TrialDeadlines};
 
 use crate::terminal::interrupt;
 use crate::terminal::ticker::Ticker;
@@ -41,10 +41,12 @@ pub(crate) enum TimeLimit {
 }
 
 impl TimeLimit {
-    /// When the trial run of a suite leaves out its remaining tests. The first seed takes as long again.
-    pub(super) fn for_trial_run(self) -> Option<Instant> {
-        let (Self::Strict(deadline), now) = (self, Instant::now()) else { return None };
-        Some(now + (deadline.saturating_duration_since(now) / 3).max(SHORTEST_TRIAL_RUN))
+    /// The first seed takes as long again as the trial run. If calls follow, both only delay them: Unleash needs a
+    /// minute to reach its first test.
+    pub(super) fn for_trial_run(self, now: Instant) -> Option<TrialDeadlines> {
+        let Self::Strict(deadline) = self else { return None };
+        let after_part = |parts: u32| now + (deadline.saturating_duration_since(now) / parts).max(SHORTEST_TRIAL_RUN);
+        Some(TrialDeadlines { before_recording: after_part(6), otherwise: after_part(3) })
     }
 }
 
@@ -73,6 +75,8 @@ pub(super) enum Share {
 #[derive(Default)]
 struct Demand {
     first_run: Option<Duration>,
+    /// Whether the determinism check is off, as it is for a large suite.
+    skips_recheck: bool,
     has_failed_run: bool,
     /// The number of runs in which no accepted flaky test has failed.
     steady_runs: i64,
@@ -133,7 +137,7 @@ impl Shared {
     /// Returns `None` while nothing may be cancelled.
     fn ends(&self, demand: &Demand) -> Option<Ends> {
         let (total, first_run) = (self.strict_total()?, demand.first_run?);
-        let mut reserved = first_run * RUNS_TO_RECHECK;
+        let mut reserved = if demand.skips_recheck { GRACE } else { first_run * RUNS_TO_RECHECK };
         let mut all = total.max(first_run) + GRACE;
         if demand.reports() > 0 {
             reserved += first_run * RUNS_TO_EXPLAIN * demand.reports() + self.shrinking_within;
@@ -253,6 +257,11 @@ impl Budget {
                 demand.first_run.get_or_insert(self.shared.elapsed());
             });
         }
+    }
+
+    /// The search gets the time of the determinism check.
+    pub(super) fn note_no_recheck(&self) {
+        self.update(|demand| demand.skips_recheck = true);
     }
 
     /// An accepted flaky test has failed in a run that is yet to be noted.

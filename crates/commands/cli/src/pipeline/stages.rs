@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::num::NonZeroUsize;
 use std::sync::atomic::Ordering;
+use std::time::Instant;
 
 use seedstorm_application::large_suite::LargeSuite;
 use seedstorm_application::settings::FaultLevel;
@@ -42,6 +43,9 @@ pub(crate) fn run(mut campaign: Campaign<'_>, listener: &dyn Listener) -> Result
         set_fault_level(&mut job.document, FaultLevel::None);
     }
     let budget = Budget::start(campaign.clock.clone(), campaign.limit, campaign.files.shrink_time, job.is_expensive());
+    if campaign.options.sample.one_in == 0 {
+        budget.note_no_recheck();
+    }
     let pipeline = Pipeline::with_budget(budget, &job, campaign.options.jobs, campaign.files, listener);
     let seeds = Seeds::new(campaign, &pipeline);
 
@@ -71,7 +75,7 @@ fn trial_run(campaign: &mut Campaign<'_>, listener: &dyn Listener) -> Result<(),
     let Some(suite) = suite else { return Ok(()) };
     listener.on(Event::Began(Activity::TrialRun));
     // Other shards, and the process that checks determinism, must run the same tests.
-    let hurry_at = limit.for_trial_run().filter(|_| shard.is_none() && !suite.must_recheck);
+    let hurry_at = limit.for_trial_run(Instant::now()).filter(|_| shard.is_none() && !suite.must_recheck);
     let (scenario, _) = activity::hurrying(hurry_at, || job.prepare(Seed(options.sample.first)))?;
     listener.on(Event::TrialRunEnded { stated: &job.document, completed: &scenario });
     suite.large = LargeSuite::of_scenario(&scenario);

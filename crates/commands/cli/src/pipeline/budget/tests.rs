@@ -36,6 +36,25 @@ fn the_search_leaves_time_for_reports_only_if_it_has_found_something() {
 }
 
 #[test]
+fn without_a_determinism_check_slow_runs_use_all_of_the_time() {
+    assert_eq!(ends(budget(200, None, 60)), [100, 160, 204]);
+    let (clock, budget) = budget(200, None, 60);
+    budget.note_no_recheck();
+    assert_eq!(ends((clock, budget)), [200, 200, 204]);
+}
+
+#[test]
+fn a_trial_run_gets_less_time_if_calls_follow_but_at_least_a_minute() {
+    let now = Instant::now();
+    let seconds = |limit| {
+        let deadlines = TimeLimit::Strict(now + Duration::from_secs(limit)).for_trial_run(now).unwrap();
+        [deadlines.before_recording, deadlines.otherwise].map(|at| (at - now).as_secs())
+    };
+    assert_eq!([30, 300, 1200].map(seconds), [[60, 60], [60, 100], [200, 400]]);
+    assert_eq!(TimeLimit::ForSeeds(now).for_trial_run(now), None);
+}
+
+#[test]
 fn a_stated_time_for_shrinking_comes_on_top() {
     assert_eq!(ends(with_failure(budget(60, Some(600), 5))), [39, 48, 664]);
 }
