@@ -33,7 +33,7 @@ use seedstorm_oracle::results::{CallFinding, CallResults, Gap};
 
 pub use reaim::{Reaimed, reaim};
 use runs::{Halt, Runs};
-use search::{EarlyRuns, Search, locked};
+use search::{Earlier, EarlyRuns, Search, locked};
 pub use seedstorm_oracle::stored::Gone;
 use trunk::{Recorded, Trunk};
 
@@ -226,9 +226,12 @@ impl<'a> Enumeration<'a> {
 
     fn begin_search(&self, runs: &Runs<'a>, recorded: Recorded) {
         let is_usual = runs.stepping == self.runs.stepping;
-        let early_runs = if is_usual { Arc::clone(&self.early_runs) } else { EarlyRuns::default() };
+        let earlier = Earlier {
+            runs: if is_usual { Arc::clone(&self.early_runs) } else { EarlyRuns::default() },
+            suspects: locked(&self.searches).iter().flat_map(|search| search.suspects()).collect(),
+        };
         let application = Application::of(self.scenario).expect("`enumerate` has checked it");
-        let search = Search::new((runs.clone(), recorded), &application, self.options, early_runs);
+        let search = Search::new((runs.clone(), recorded), &application, self.options, earlier);
         if runs.stepping.settle != SETTLE {
             search.results().add_gap(Gap::ShortSettle(runs.stepping.settle));
         }

@@ -257,6 +257,12 @@ pub fn attempts(reference: &Reference, services: &dyn Services) -> (Vec<Attempt>
 }
 
 impl Attempt {
+    /// What identifies it in the reference runs of all parts of a suite.
+    #[must_use]
+    pub fn key(&self) -> u64 {
+        self.key
+    }
+
     /// Whether it is the most promising one of a route that changes data.
     #[must_use]
     pub fn is_first_of_route(&self) -> bool {

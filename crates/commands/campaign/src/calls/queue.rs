@@ -129,8 +129,8 @@ impl Queue {
 
     fn is_turn_of_pairs(&self) -> bool {
         let Pairs { waiting, after, running, time, time_of_last, time_of_others } = &self.pairs;
-        let has_others =
-            !self.waiting.is_empty() || self.postponed.keys().next().is_some_and(|key| key.0 != Pass::Last);
+        let has_postponed = !self.is_early && self.postponed.keys().next().is_some_and(|key| key.0 != Pass::Last);
+        let has_others = !self.waiting.is_empty() || has_postponed;
         let has_share = self.started >= *after && (*time + *time_of_last * (running + 1)) * 2 < *time_of_others;
         !waiting.is_empty() && (has_share || !has_others)
     }
@@ -230,6 +230,12 @@ mod tests {
     fn while_the_suite_is_being_recorded_only_what_is_due_is_confirmed() {
         assert_eq!(order(Queue { is_early: true, ..queue() }, |_| false), [3]);
         assert_eq!(order(Queue { is_early: true, ..queue() }, |_| true), [2, 1, 3]);
+    }
+
+    #[test]
+    fn while_the_suite_is_being_recorded_pairs_do_not_wait_for_confirmations() {
+        let queue = Queue { is_early: true, ..queue() }.with_pairs([20, 21].map(Task::of_pair).into(), 4);
+        assert_eq!(order(queue, |_| false), [3, 20, 21]);
     }
 
     #[test]

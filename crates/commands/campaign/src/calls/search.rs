@@ -24,9 +24,18 @@ const STEPS_OF_BRANCH: f64 = 5.0;
 const CONFIRMATION_FACTOR: u32 = 3;
 /// How many runs of scripts without a fault are kept for other attempts.
 const MOST_CONTROLS: usize = 256;
+/// How many runs are kept from the searches of parts of the suite. A later search repeats the others.
+const MOST_EARLY_RUNS: usize = 512;
 
 /// The branches that were made while the suite was being recorded, with their faults.
 pub(super) type EarlyRuns = Arc<Mutex<Vec<(FaultEntry, Arc<Finished>)>>>;
+
+/// What the searches of shorter parts of the suite leave to the next one.
+pub(super) struct Earlier {
+    pub(super) runs: EarlyRuns,
+    /// The keys of the attempts that have shown a violation. They come first, because only the latest search confirms.
+    pub(super) suspects: Vec<u64>,
+}
 
 pub(super) struct Search<'a> {
     pub(super) runs: Runs<'a>,
@@ -51,12 +60,23 @@ pub(super) fn locked<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
     shared.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+/// Whether an attempt is made while the suite is still being recorded.
+fn is_early(attempt: &Attempt, urgency: Urgency, options: &EnumerationOptions<'_>) -> bool {
+    // The other threads have nothing else to do, and a suite such as that of Parse Server takes all of the time.
+    if options.jobs.get() > 1 {
+        return attempt.is_pair() || !attempt.is_optional();
+    }
+    // The rest of the suite may have a changed route, which comes before all others while there is time.
+    let takes_all_routes = !options.history.knows_all_routes() || options.observer.is_half_time();
+    !attempt.is_optional() && (urgency <= Urgency::Failed || attempt.is_first_of_route() && takes_all_routes)
+}
+
 impl<'a> Search<'a> {
     pub(super) fn new(
         (runs, recorded): (Runs<'a>, Recorded),
         services: &dyn Services,
         options: &'a EnumerationOptions<'a>,
-        early_runs: EarlyRuns,
+        earlier: Earlier,
     ) -> Self {
         let (all, mut results) = attempts(&recorded.reference, services);
         if !recorded.is_whole {
@@ -64,16 +84,13 @@ impl<'a> Search<'a> {
             results = CallResults { points: results.points, ..CallResults::default() };
         }
         let (ranks, (index, shards), history) = (results.count_attempts(), options.shard, options.history);
-        let urgencies = history.urgencies(&recorded.reference, all.iter());
+        let mut urgencies = history.urgencies(&recorded.reference, all.iter());
+        for (urgency, _) in urgencies.iter_mut().zip(&all).filter(|(_, it)| earlier.suspects.contains(&it.key())) {
+            *urgency = Urgency::Failed.min(*urgency);
+        }
         let mut own: Vec<_> = (0_u32..).zip(all).filter(|(_, attempt)| attempt.shard(shards) == index).collect();
         let urgency = |rank: u32| urgencies[rank as usize];
-        // The rest of the suite may have a changed route, which comes before all others while there is time.
-        let takes_all_routes = !history.knows_all_routes() || options.observer.is_half_time();
-        let is_early = |(rank, attempt): &(u32, Attempt)| {
-            let is_urgent = urgency(*rank) <= Urgency::Failed;
-            !attempt.is_optional() && (is_urgent || attempt.is_first_of_route() && takes_all_routes)
-        };
-        own.retain(|it| recorded.is_whole || is_early(it));
+        own.retain(|(rank, attempt)| recorded.is_whole || is_early(attempt, urgency(*rank), options));
         own.sort_by_key(|(rank, _)| urgency(*rank));
         let (mut waiting, mut pairs, mut optional) = (VecDeque::new(), VecDeque::new(), Vec::new());
         for (index, (rank, attempt)) in own.iter().enumerate() {
@@ -98,7 +115,7 @@ impl<'a> Search<'a> {
             attempts: own,
             leading,
             ranks,
-            early_runs,
+            early_runs: earlier.runs,
             controls: Mutex::default(),
             has_checked_dead_link: AtomicBool::new(false),
             results: Mutex::new(results),
@@ -112,6 +129,14 @@ impl<'a> Search<'a> {
 
     pub(super) fn queue(&self) -> MutexGuard<'_, Queue> {
         locked(&self.queue)
+    }
+
+    /// The keys of the attempts that have shown a violation, whether it is confirmed or not.
+    pub(super) fn suspects(&self) -> Vec<u64> {
+        let results = self.results();
+        let violations = results.unconfirmed.iter().chain(&results.findings).filter(|it| !it.rule.is_warning());
+        let ranks: Vec<u32> = violations.map(|finding| finding.rank % self.ranks).collect();
+        self.attempts.iter().filter(|(rank, _)| ranks.contains(rank)).map(|(_, attempt)| attempt.key()).collect()
     }
 
     /// What there is to do, unless there is no call to break.
@@ -147,8 +172,9 @@ impl<'a> Search<'a> {
         }
         trunk.go_to(step)?;
         let run = Arc::new(trunk.branch(step, experiment, fault)?);
-        if !self.recorded.is_whole {
-            locked(&self.early_runs).push((fault.clone(), Arc::clone(&run)));
+        let mut early_runs = locked(&self.early_runs);
+        if !self.recorded.is_whole && early_runs.len() < MOST_EARLY_RUNS {
+            early_runs.push((fault.clone(), Arc::clone(&run)));
         }
         Ok(run)
     }
