@@ -8,6 +8,7 @@ A project whose name ends with `-fails` makes a common mistake. All others must 
 import re
 import shutil
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 
@@ -66,7 +67,9 @@ def main() -> None:
     for name in ("postgres:15", "redis:7"):
         run(f"docker build --target {name.split(':')[0]} --tag {name} {HERE}/images")
     cases = [case for case in sorted((HERE / "cases").iterdir()) if case.name in sys.argv[3:] or not sys.argv[3:]]
-    results = [passes(case.name, partial(compare, case)) for case in cases]
+    # A project mostly waits for the engine. No two of them may publish the same port, or name the same container.
+    with ThreadPoolExecutor(4) as pool:
+        results = list(pool.map(lambda case: passes(case.name, partial(compare, case)), cases))
     sys.exit(not all([*results, passes("digests in a container", digests_in_a_container)]))
 
 

@@ -43,6 +43,8 @@ fi
 
 work=$ENGINE_WORK
 ip link set lo up
+# The engine syncs its data for each container, which can take seconds on a disk.
+mount -t tmpfs none "$work"
 # The engine writes to these directories whatever its options say.
 mount -t tmpfs none /run
 mount -t tmpfs none /opt

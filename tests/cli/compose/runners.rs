@@ -55,7 +55,8 @@ fn trial_reports_each_test_also_from_its_workers() {
         return;
     }
     let tests = "from twisted.trial import unittest\nclass Sums(unittest.TestCase):\n  def test_adds(self): pass\n  \
-                 def test_errs(self): self.fail('no sum')";
+                 def test_errs(self): self.fail('no sum')\n  def test_planned(self): pass\n  \
+                 test_planned.todo = 'It passes, which trial allows.'";
     for option in ["", "--jobs=2"] {
         let lab = with_test(&format!("/usr/bin/python3 -m twisted.trial {option} sums"), &[("sums.py", tests)]);
         assert_failures(&lab, &["sums.Sums.test_errs | FailTest: no sum (sums.py:4)"]);

@@ -353,8 +353,9 @@ fn init_proposes_the_suite() {
 
 #[test]
 fn init_prefers_the_tests_of_python_to_those_of_its_extension() {
-    let lab = without_compose(&[("Cargo.toml", "[workspace]"), ("tox.ini", "commands = trial tests")]);
-    assert_has(&expect(&lab, 0, "init").out, &["command: trial tests"]);
+    let files = [("Cargo.toml", ""), ("tox.ini", "commands = trial tests"), ("pyproject.toml", "[tool.maturin]")];
+    assert_has(&expect(&without_compose(&files), 0, "init").out, &["command: trial tests"]);
+    assert_has(&expect(&without_compose(&files[..2]), 0, "init").out, &["command: cargo test"]);
 }
 
 #[test]

@@ -13,11 +13,17 @@ use crate::working_tree::{entries, text};
 /// A file, a text in that file, and the command that they suggest. The first match counts.
 type Rules = [(&'static str, &'static str, &'static str)];
 
-const TESTS: &Rules = &[
+const COMPILED_TESTS: &Rules = &[
     ("go.mod", "", "go test ./..."),
+    ("Cargo.toml", "[workspace]", "cargo test --workspace"),
+    ("Cargo.toml", "", "cargo test"),
     ("mvnw", "", "./mvnw test"),
     ("pom.xml", "", "mvn test"),
     ("gradlew", "", "./gradlew --offline --no-daemon test"),
+];
+/// The tools that build an extension of Python in Rust. Such a project, as Synapse is, has most of its tests in Python.
+const EXTENSION_BUILDERS: [&str; 2] = ["maturin", "setuptools-rust"];
+const TESTS: &Rules = &[
     ("pytest.ini", "", "pytest"),
     ("conftest.py", "", "pytest"),
     ("tests/conftest.py", "", "pytest"),
@@ -26,10 +32,8 @@ const TESTS: &Rules = &[
     ("tox.ini", "pytest", "pytest"),
     ("requirements.txt", "pytest", "pytest"),
     ("manage.py", "django", "python3 manage.py test"),
-    ("tox.ini", "trial", "trial tests"),
-    // A Python project with an extension in Rust, such as Synapse, has most of its tests in Python.
-    ("Cargo.toml", "[workspace]", "cargo test --workspace"),
-    ("Cargo.toml", "", "cargo test"),
+    ("tox.ini", "/trial", "trial tests"),
+    ("tox.ini", " trial ", "trial tests"),
     (".rspec", "", "bundle exec rspec"),
     ("phpunit.xml", "", "vendor/bin/phpunit"),
     ("phpunit.xml.dist", "", "vendor/bin/phpunit"),
@@ -84,7 +88,12 @@ pub fn test_command(directory: &Path) -> Option<&'static str> {
     let is_in_module =
         || std::path::absolute(directory).is_ok_and(|it| it.ancestors().any(|above| above.join("go.mod").is_file()));
     let has_go_tests = files.iter().any(|file| file.to_string_lossy().ends_with("_test.go")) && is_in_module();
-    first_match(directory, TESTS)
+    let python_project = read(&directory.join("pyproject.toml")).unwrap_or_default();
+    let is_extension = EXTENSION_BUILDERS.iter().any(|name| python_project.contains(name));
+    let in_order = if is_extension { [TESTS, COMPILED_TESTS] } else { [COMPILED_TESTS, TESTS] };
+    in_order
+        .into_iter()
+        .find_map(|rules| first_match(directory, rules))
         .or(has_script.then(|| first_match(directory, SCRIPTS).unwrap_or("npm test")))
         .or(has_python_tests.then_some("pytest"))
         .or(has_go_tests.then_some("go test ./..."))

@@ -7,6 +7,7 @@
 //! The search comes first: a violation is announced after its first control run, and is confirmed later. While a long
 //! suite is being recorded, its first parts are searched too. The search of the whole suite reuses their runs.
 
+mod earlier;
 mod investigation;
 mod queue;
 mod reaim;
@@ -31,9 +32,10 @@ use seedstorm_oracle::history::{History, JointCoverage};
 use seedstorm_oracle::reference::Reference;
 use seedstorm_oracle::results::{CallFinding, CallResults, Gap};
 
+use earlier::Earlier;
 pub use reaim::{Reaimed, reaim};
 use runs::{Halt, Runs};
-use search::{Earlier, EarlyRuns, Search, locked};
+use search::{EarlyRuns, Search, locked};
 pub use seedstorm_oracle::stored::Gone;
 use trunk::{Recorded, Trunk};
 
@@ -224,14 +226,19 @@ impl<'a> Enumeration<'a> {
         locked(&self.searches).last().cloned()
     }
 
+    /// What those of these searches have tried that had the same settings as these runs.
+    fn earlier(runs: &Runs<'a>, searches: &[Arc<Search<'a>>]) -> Earlier {
+        let mut earlier = Earlier::default();
+        searches.iter().filter(|it| it.runs.stepping == runs.stepping).for_each(|it| it.add_to(&mut earlier));
+        earlier
+    }
+
     fn begin_search(&self, runs: &Runs<'a>, recorded: Recorded) {
         let is_usual = runs.stepping == self.runs.stepping;
-        let earlier = Earlier {
-            runs: if is_usual { Arc::clone(&self.early_runs) } else { EarlyRuns::default() },
-            suspects: locked(&self.searches).iter().flat_map(|search| search.suspects()).collect(),
-        };
+        let early_runs = if is_usual { Arc::clone(&self.early_runs) } else { EarlyRuns::default() };
+        let earlier = Self::earlier(runs, &locked(&self.searches));
         let application = Application::of(self.scenario).expect("`enumerate` has checked it");
-        let search = Search::new((runs.clone(), recorded), &application, self.options, earlier);
+        let search = Search::new((runs.clone(), recorded), &application, self.options, early_runs, &earlier);
         if runs.stepping.settle != SETTLE {
             search.results().add_gap(Gap::ShortSettle(runs.stepping.settle));
         }
@@ -291,18 +298,21 @@ impl<'a> Enumeration<'a> {
     /// The results of the last search, with the violations of earlier ones that it has had no time to find again.
     fn into_results(self) -> CallResults {
         let (searches, observer) = (std::mem::take(&mut *locked(&self.searches)), self.options.observer);
-        let (mut results, mut is_complete) = (CallResults::default(), false);
-        if let Some(last) = searches.last() {
-            let (progress, mut history) = (last.queue().progress(), self.options.history.clone());
-            (results, is_complete) = (last.results().clone(), last.recorded.is_whole && progress.left == 0);
+        let mut results = CallResults::default();
+        if let Some((last, shorter)) = searches.split_last() {
+            let (joined, progress) = last.joined_with(&Self::earlier(&last.runs, shorter));
+            let mut history = self.options.history.clone();
+            results = joined;
             let joint = history.add(&last.recorded.reference, &last.attempts, &results);
             observer.progressed(progress);
             observer.ended(&history, joint);
         }
+        let has_tried_again =
+            |finding: &CallFinding| searches.last().is_some_and(|last| last.has_tried_all_like(finding));
         let dismissed = searches.last().map(|last| locked(&last.dismissed).clone()).unwrap_or_default();
         for finding in searches.iter().rev().skip(1).flat_map(|early| early.results().findings.clone()) {
             let is_known = results.findings.iter().chain(&dismissed).any(|it| it.identity() == finding.identity());
-            if !is_complete && !is_known {
+            if !has_tried_again(&finding) && !is_known {
                 results.add_finding(finding);
             }
         }
@@ -310,7 +320,7 @@ impl<'a> Enumeration<'a> {
             let is_settled =
                 results.has_equal(&finding) || dismissed.iter().any(|it| it.identity() == finding.identity());
             match is_settled {
-                false if is_complete => observer.dismissed(&finding),
+                false if has_tried_again(&finding) => observer.dismissed(&finding),
                 false => results.unconfirmed.push(finding),
                 true => {}
             }

@@ -257,7 +257,7 @@ pub fn attempts(reference: &Reference, services: &dyn Services) -> (Vec<Attempt>
 }
 
 impl Attempt {
-    /// What identifies it in the reference runs of all parts of a suite.
+    /// What identifies it in another reference run. That of a pair can change if its route gains further pairs.
     #[must_use]
     pub fn key(&self) -> u64 {
         self.key

@@ -116,7 +116,7 @@ impl Queue {
         let confirmations = self.postponed.values().take_while(|task| task.pass == Pass::Confirm);
         let needed = confirmations.map(|task| task.needs).reduce(|sum, needs| sum + needs);
         let is_reopened = self.postponed.values().next().is_some_and(|task| task.pass == Pass::Search);
-        let is_urgent = is_reopened && !self.is_early || needed.is_some_and(is_due);
+        let is_urgent = is_reopened || needed.is_some_and(is_due);
         if !is_urgent && self.is_turn_of_pairs() {
             self.pairs.running += 1;
             return self.pairs.waiting.pop_front();
@@ -243,5 +243,12 @@ mod tests {
         let mut queue = queue();
         queue.reopen();
         assert_eq!(order(queue, |_| false), [0, 3, 2, 1]);
+    }
+
+    #[test]
+    fn while_the_suite_is_being_recorded_a_dismissal_does_not_block_confirmations() {
+        let mut queue = Queue { is_early: true, ..queue() };
+        queue.reopen();
+        assert_eq!(order(queue, |_| true), [0, 2, 1, 3]);
     }
 }

@@ -12,11 +12,12 @@ use seedstorm_oracle::experiment::Experiment;
 use seedstorm_oracle::history::Urgency;
 use seedstorm_oracle::results::{AttemptEnd, CallFinding, CallResults, Gap};
 
+use super::earlier::Earlier;
 use super::investigation::Investigation;
 use super::queue::{Pass, Queue, Task};
 use super::runs::{Finished, Halt, Runs};
 use super::trunk::{Recorded, Trunk};
-use super::{EnumerationOptions, Workload};
+use super::{EnumerationOptions, Progress, Workload};
 
 /// An attempt takes about as long as this many steps of the reference run.
 const STEPS_OF_BRANCH: f64 = 5.0;
@@ -29,13 +30,6 @@ const MOST_EARLY_RUNS: usize = 512;
 
 /// The branches that were made while the suite was being recorded, with their faults.
 pub(super) type EarlyRuns = Arc<Mutex<Vec<(FaultEntry, Arc<Finished>)>>>;
-
-/// What the searches of shorter parts of the suite leave to the next one.
-pub(super) struct Earlier {
-    pub(super) runs: EarlyRuns,
-    /// The keys of the attempts that have shown a violation. They come first, because only the latest search confirms.
-    pub(super) suspects: Vec<u64>,
-}
 
 pub(super) struct Search<'a> {
     pub(super) runs: Runs<'a>,
@@ -76,7 +70,8 @@ impl<'a> Search<'a> {
         (runs, recorded): (Runs<'a>, Recorded),
         services: &dyn Services,
         options: &'a EnumerationOptions<'a>,
-        earlier: Earlier,
+        early_runs: EarlyRuns,
+        earlier: &Earlier,
     ) -> Self {
         let (all, mut results) = attempts(&recorded.reference, services);
         if !recorded.is_whole {
@@ -85,8 +80,8 @@ impl<'a> Search<'a> {
         }
         let (ranks, (index, shards), history) = (results.count_attempts(), options.shard, options.history);
         let mut urgencies = history.urgencies(&recorded.reference, all.iter());
-        for (urgency, _) in urgencies.iter_mut().zip(&all).filter(|(_, it)| earlier.suspects.contains(&it.key())) {
-            *urgency = Urgency::Failed.min(*urgency);
+        for (urgency, attempt) in urgencies.iter_mut().zip(&all) {
+            *urgency = earlier.urgency(attempt.key(), *urgency);
         }
         let mut own: Vec<_> = (0_u32..).zip(all).filter(|(_, attempt)| attempt.shard(shards) == index).collect();
         let urgency = |rank: u32| urgencies[rank as usize];
@@ -115,7 +110,7 @@ impl<'a> Search<'a> {
             attempts: own,
             leading,
             ranks,
-            early_runs: earlier.runs,
+            early_runs,
             controls: Mutex::default(),
             has_checked_dead_link: AtomicBool::new(false),
             results: Mutex::new(results),
@@ -131,12 +126,40 @@ impl<'a> Search<'a> {
         locked(&self.queue)
     }
 
-    /// The keys of the attempts that have shown a violation, whether it is confirmed or not.
-    pub(super) fn suspects(&self) -> Vec<u64> {
+    /// Adds the attempts that it has made.
+    pub(super) fn add_to(&self, earlier: &mut Earlier) {
         let results = self.results();
         let violations = results.unconfirmed.iter().chain(&results.findings).filter(|it| !it.rule.is_warning());
-        let ranks: Vec<u32> = violations.map(|finding| finding.rank % self.ranks).collect();
-        self.attempts.iter().filter(|(rank, _)| ranks.contains(rank)).map(|(_, attempt)| attempt.key()).collect()
+        let suspects: Vec<u32> = violations.map(|finding| finding.rank % self.ranks).collect();
+        for (rank, attempt) in &self.attempts {
+            let end = results.points[attempt.place.0].attempts[attempt.place.1].end;
+            if suspects.contains(rank) {
+                earlier.add_suspect(attempt.key());
+            } else if !attempt.is_pair() {
+                earlier.add_end(attempt.key(), end);
+            }
+        }
+    }
+
+    /// Its results and its progress, with those of earlier searches for the attempts that it has not repeated.
+    pub(super) fn joined_with(&self, earlier: &Earlier) -> (CallResults, Progress) {
+        let (mut results, mut progress) = (self.results().clone(), self.queue().progress());
+        for (_, attempt) in self.attempts.iter().filter(|(_, attempt)| !attempt.is_optional()) {
+            let known = &mut results.points[attempt.place.0].attempts[attempt.place.1];
+            if let Some(end) = earlier.end(attempt.key()).filter(|_| known.end == AttemptEnd::NotTried) {
+                (known.end, known.awaits_last_pass) = (end, true);
+                progress.made = progress.planned.min(progress.made + 1);
+                // The search is complete only when it has judged all attempts by its own reference run.
+                progress.left = progress.left.saturating_sub(1).max(1);
+            }
+        }
+        (results, progress)
+    }
+
+    /// Whether it has made all attempts of the whole suite that could show this finding again.
+    pub(super) fn has_tried_all_like(&self, finding: &CallFinding) -> bool {
+        let progress = self.queue().progress();
+        self.recorded.is_whole && progress.left == 0 && (finding.race.is_none() || progress.pairs_left == 0)
     }
 
     /// What there is to do, unless there is no call to break.

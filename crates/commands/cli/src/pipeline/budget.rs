@@ -137,7 +137,10 @@ impl Shared {
     /// Returns `None` while nothing may be cancelled.
     fn ends(&self, demand: &Demand) -> Option<Ends> {
         let (total, first_run) = (self.strict_total()?, demand.first_run?);
-        let mut reserved = if demand.skips_recheck { GRACE } else { first_run * RUNS_TO_RECHECK };
+        let mut reserved = first_run * RUNS_TO_RECHECK;
+        if demand.skips_recheck {
+            reserved = reserved.min(GRACE);
+        }
         let mut all = total.max(first_run) + GRACE;
         if demand.reports() > 0 {
             reserved += first_run * RUNS_TO_EXPLAIN * demand.reports() + self.shrinking_within;

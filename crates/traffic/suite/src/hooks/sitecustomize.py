@@ -186,12 +186,17 @@ def end_subtest(test, part, error):
         with_passed_subtest.add(name_of(test))
 
 
+def end_with_unexpected_success(test, *todo):
+    """It is a failure in unittest, but not in trial, which also passes the mark of the test."""
+    send("passed" if todo else "failed", name_of(test), "unexpected success")
+
+
 OBSERVERS = {
     "startTest": lambda test: send("start", name_of(test)),
     "stopTest": lambda test: send("passed" if name_of(test) in with_passed_subtest else "stop", name_of(test)),
     "addSuccess": lambda test: send("passed", name_of(test)),
     "addExpectedFailure": lambda test, *details: send("passed", name_of(test)),
-    "addUnexpectedSuccess": lambda test, *details: send("failed", name_of(test), "unexpected success"),
+    "addUnexpectedSuccess": end_with_unexpected_success,
     "addSkip": lambda test, reason: send("skipped", name_of(test), reason),
     "addError": send_error,
     "addFailure": send_error,
@@ -225,25 +230,27 @@ def watch_runner(runner):
     hide()
     original = runner.run
 
-    def run(self, test):
+    def run(self, test, *args, **kwargs):
         if not claim():
-            return original(self, test)
+            return original(self, test, *args, **kwargs)
         # The instances of trial's runners accept no new attribute.
         own, make_result = type(self), type(self)._makeResult
 
         def make_observed_result(self):
             own._makeResult = make_result  # A test may start another runner.
             result = make_result(self)
+            inner = getattr(result, "_originalReporter", result)  # `trial --unclean-warnings` drops some errors.
             for name, observer in OBSERVERS.items():
-                if hasattr(result, name):
-                    setattr(result, name, observed(getattr(result, name), observer))
+                if hasattr(inner, name):
+                    setattr(inner, name, observed(getattr(inner, name), observer))
             return result
 
         own._makeResult = make_observed_result
         send_ready()
         try:
-            result = original(self, test)
-            if getattr(result, "shouldStop", False) and result.testsRun < test.countTestCases():
+            count = getattr(test, "countTestCases", int)()  # trial removes each test from its suite.
+            result = original(self, test, *args, **kwargs)
+            if getattr(result, "shouldStop", False) and result.testsRun < count:
                 send("abort")
             return result
         finally:
