@@ -22,7 +22,7 @@ const COMPILED_TESTS: &Rules = &[
     ("gradlew", "", "./gradlew --offline --no-daemon test"),
 ];
 /// The tools that build an extension of Python in Rust. Such a project, as Synapse is, has most of its tests in Python.
-const EXTENSION_BUILDERS: [&str; 2] = ["maturin", "setuptools-rust"];
+const EXTENSION_BUILDERS: [&str; 3] = ["maturin", "setuptools-rust", "setuptools_rust"];
 const TESTS: &Rules = &[
     ("pytest.ini", "", "pytest"),
     ("conftest.py", "", "pytest"),

@@ -226,10 +226,10 @@ impl<'a> Enumeration<'a> {
         locked(&self.searches).last().cloned()
     }
 
-    /// What those of these searches have tried that had the same settings as these runs.
+    /// What these searches leave to one that makes these runs.
     fn earlier(runs: &Runs<'a>, searches: &[Arc<Search<'a>>]) -> Earlier {
         let mut earlier = Earlier::default();
-        searches.iter().filter(|it| it.runs.stepping == runs.stepping).for_each(|it| it.add_to(&mut earlier));
+        searches.iter().for_each(|it| it.add_to(&mut earlier, it.runs.stepping == runs.stepping));
         earlier
     }
 
@@ -300,35 +300,51 @@ impl<'a> Enumeration<'a> {
         let (searches, observer) = (std::mem::take(&mut *locked(&self.searches)), self.options.observer);
         let mut results = CallResults::default();
         if let Some((last, shorter)) = searches.split_last() {
-            let (joined, progress) = last.joined_with(&Self::earlier(&last.runs, shorter));
-            let mut history = self.options.history.clone();
+            let earlier = Self::earlier(&last.runs, shorter);
+            let (joined, progress) = last.joined_with(&earlier);
+            let (mut history, reference) = (self.options.history.clone(), &last.recorded.reference);
             results = joined;
-            let joint = history.add(&last.recorded.reference, &last.attempts, &results);
+            let joint = history.add(reference, &last.attempts, &results);
+            for (index, (_, attempt)) in last.attempts.iter().enumerate() {
+                if earlier.is_suspect(attempt.key()) && !last.queue().has_made(index) {
+                    history.add_suspect(reference, attempt);
+                }
+            }
             observer.progressed(progress);
             observer.ended(&history, joint);
-        }
-        let has_tried_again =
-            |finding: &CallFinding| searches.last().is_some_and(|last| last.has_tried_all_like(finding));
-        let dismissed = searches.last().map(|last| locked(&last.dismissed).clone()).unwrap_or_default();
-        for finding in searches.iter().rev().skip(1).flat_map(|early| early.results().findings.clone()) {
-            let is_known = results.findings.iter().chain(&dismissed).any(|it| it.identity() == finding.identity());
-            if !has_tried_again(&finding) && !is_known {
-                results.add_finding(finding);
-            }
-        }
-        for finding in searches.iter().rev().skip(1).flat_map(|early| early.results().unconfirmed.clone()) {
-            let is_settled =
-                results.has_equal(&finding) || dismissed.iter().any(|it| it.identity() == finding.identity());
-            match is_settled {
-                false if has_tried_again(&finding) => observer.dismissed(&finding),
-                false => results.unconfirmed.push(finding),
-                true => {}
-            }
+            add_early_findings(&mut results, (last, shorter), observer);
         }
         if let Some(gap) = self.failure.into_inner().flatten() {
             results = CallResults { has_reference: true, points: Vec::new(), gaps: vec![gap], ..results };
         }
         results
+    }
+}
+
+/// Adds the violations of early searches that later ones have neither dismissed nor had the time to find again.
+fn add_early_findings(
+    results: &mut CallResults,
+    (last, shorter): (&Search<'_>, &[Arc<Search<'_>>]),
+    observer: &dyn Observer,
+) {
+    let mut dismissed = locked(&last.dismissed).clone();
+    for early in shorter.iter().rev() {
+        let CallResults { findings, unconfirmed, .. } = early.results().clone();
+        let is_open = |finding: &CallFinding| dismissed.iter().all(|it| it.identity() != finding.identity());
+        for finding in findings.into_iter().filter(is_open) {
+            let is_known = results.findings.iter().any(|it| it.identity() == finding.identity());
+            if !is_known && !last.has_tried_all_like(&finding, early) {
+                results.add_finding(finding);
+            }
+        }
+        for finding in unconfirmed.into_iter().filter(is_open) {
+            match results.has_equal(&finding) {
+                false if last.has_tried_all_like(&finding, early) => observer.dismissed(&finding),
+                false => results.unconfirmed.push(finding),
+                true => {}
+            }
+        }
+        dismissed.extend(locked(&early.dismissed).iter().cloned());
     }
 }
 

@@ -190,6 +190,11 @@ impl History {
         }
         (joint.earlier_commands > 0).then_some(JointCoverage { changed_routes: changed.len() as u64, ..joint })
     }
+
+    /// Notes an attempt that has shown a violation in a part of the suite, and has not been repeated with all of it.
+    pub fn add_suspect(&mut self, reference: &Reference, attempt: &Attempt) {
+        self.routes.entry(route_of(reference, attempt.step)).or_default().failed.insert(attempt.key, false);
+    }
 }
 
 #[cfg(test)]

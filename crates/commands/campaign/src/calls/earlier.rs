@@ -5,37 +5,44 @@ use std::collections::{BTreeMap, BTreeSet};
 use seedstorm_oracle::history::Urgency;
 use seedstorm_oracle::results::AttemptEnd;
 
-/// Attempts are known by their keys.
+/// An attempt's key and its step. A longer recording may have a better step for the same key.
+type Occurrence = (u64, usize);
+
 #[derive(Default)]
 pub(super) struct Earlier {
-    /// Those that have shown a violation, whether it is confirmed or not.
+    /// The keys of the attempts that have shown a violation, whether it is confirmed or not.
     suspects: BTreeSet<u64>,
-    /// How the others have ended.
-    ends: BTreeMap<u64, AttemptEnd>,
+    /// How the attempts have ended that have passed. Others must be repeated to give their warnings or gaps.
+    passed: BTreeMap<Occurrence, AttemptEnd>,
 }
 
 impl Earlier {
-    pub(super) fn add_suspect(&mut self, key: u64) {
-        self.suspects.insert(key);
-    }
-
-    pub(super) fn add_end(&mut self, key: u64, end: AttemptEnd) {
-        if end != AttemptEnd::NotTried {
-            self.suspects.remove(&key);
-            self.ends.insert(key, end);
+    pub(super) fn add(&mut self, occurrence: Occurrence, end: AttemptEnd) {
+        match end {
+            AttemptEnd::NotTried => {}
+            AttemptEnd::Violated => _ = self.suspects.insert(occurrence.0),
+            AttemptEnd::Inconclusive | AttemptEnd::Warned => _ = self.passed.remove(&occurrence),
+            AttemptEnd::Recovered | AttemptEnd::FailedCleanly => {
+                self.suspects.remove(&occurrence.0);
+                self.passed.insert(occurrence, end);
+            }
         }
     }
 
-    pub(super) fn end(&self, key: u64) -> Option<AttemptEnd> {
-        self.ends.get(&key).copied().filter(|_| !self.suspects.contains(&key))
+    pub(super) fn is_suspect(&self, key: u64) -> bool {
+        self.suspects.contains(&key)
     }
 
-    /// A suspect comes early, because only the latest search confirms. Any other attempt that was made comes last,
-    /// unless an earlier command needed the last pass to find its violation.
-    pub(super) fn urgency(&self, key: u64, of_history: Urgency) -> Urgency {
-        if self.suspects.contains(&key) {
+    pub(super) fn end(&self, occurrence: Occurrence) -> Option<AttemptEnd> {
+        self.passed.get(&occurrence).copied().filter(|_| !self.is_suspect(occurrence.0))
+    }
+
+    /// A suspect comes early, because only the latest search confirms. An attempt that has passed comes last, unless
+    /// the history of commands makes it urgent.
+    pub(super) fn urgency(&self, occurrence: Occurrence, of_history: Urgency) -> Urgency {
+        if self.is_suspect(occurrence.0) {
             of_history.min(Urgency::Failed)
-        } else if self.ends.contains_key(&key) && of_history != Urgency::FailedWhenRepeated {
+        } else if self.passed.contains_key(&occurrence) && of_history >= Urgency::Untried {
             Urgency::Tried(u32::MAX)
         } else {
             of_history
@@ -45,18 +52,27 @@ impl Earlier {
 
 #[cfg(test)]
 mod tests {
+    use super::AttemptEnd::{NotTried, Recovered, Violated, Warned};
+    use super::Urgency::{Failed, Tried, Untried};
     use super::*;
 
     #[test]
-    fn suspects_come_first_and_other_attempts_that_were_made_come_last() {
+    fn suspects_come_first_and_attempts_that_have_passed_come_last() {
         let mut earlier = Earlier::default();
-        earlier.add_end(1, AttemptEnd::Inconclusive);
-        earlier.add_end(2, AttemptEnd::NotTried);
-        earlier.add_suspect(3);
-        // A later search has not reached it yet.
-        earlier.add_end(3, AttemptEnd::NotTried);
-        let urgencies = [1, 2, 3].map(|key| earlier.urgency(key, Urgency::Untried));
-        assert_eq!(urgencies, [Urgency::Tried(u32::MAX), Urgency::Untried, Urgency::Failed]);
-        assert_eq!([1, 2, 3].map(|key| earlier.end(key)), [Some(AttemptEnd::Inconclusive), None, None]);
+        // A later search has not reached the suspect yet.
+        for (key, end) in [(1, Recovered), (2, NotTried), (3, Violated), (3, NotTried), (4, Warned)] {
+            earlier.add((key, 0), end);
+        }
+        let urgencies = [1, 2, 3, 4].map(|key| earlier.urgency((key, 0), Untried));
+        assert_eq!(urgencies, [Tried(u32::MAX), Untried, Failed, Untried]);
+        assert_eq!([1, 2, 3, 4].map(|key| earlier.end((key, 0))), [Some(Recovered), None, None, None]);
+    }
+
+    #[test]
+    fn a_pass_counts_neither_for_another_step_nor_against_a_known_violation() {
+        let mut earlier = Earlier::default();
+        earlier.add((1, 10), Recovered);
+        assert_eq!((earlier.end((1, 300)), earlier.urgency((1, 300), Untried)), (None, Untried));
+        assert_eq!(earlier.urgency((1, 10), Failed), Failed);
     }
 }

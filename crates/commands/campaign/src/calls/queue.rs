@@ -1,6 +1,6 @@
 //! The order in which attempts are made, and in which those that were postponed are finished.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -54,6 +54,8 @@ pub(super) struct Queue {
     /// The tasks that have not begun, and that do not wait for the last pass.
     waiting: VecDeque<Task>,
     started: usize,
+    /// The indexes of the attempts that have had a pass.
+    made: BTreeSet<usize>,
     /// Whether only a part of the suite has been recorded. That may mislead a rule, so only what is due is confirmed.
     is_early: bool,
     /// Within a pass, they are in the order of their steps, so that a thread walks through the suite only once.
@@ -111,6 +113,10 @@ impl Queue {
         self.started
     }
 
+    pub(super) fn has_made(&self, index: usize) -> bool {
+        self.made.contains(&index)
+    }
+
     /// The next task. `is_due` gets the time that the waiting confirmations need, and says whether they come first.
     pub(super) fn next(&mut self, is_due: impl FnOnce(Duration) -> bool) -> Option<Task> {
         let confirmations = self.postponed.values().take_while(|task| task.pass == Pass::Confirm);
@@ -147,6 +153,7 @@ impl Queue {
 
     /// A pass over the attempt at this step has ended, and another may have to follow.
     pub(super) fn finish(&mut self, mut task: Task, step: usize, next: Option<Pass>) {
+        self.made.insert(task.index);
         if task.pass == Pass::Last {
             self.progress.left_in_last_pass -= 1;
             return;

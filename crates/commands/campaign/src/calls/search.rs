@@ -81,7 +81,7 @@ impl<'a> Search<'a> {
         let (ranks, (index, shards), history) = (results.count_attempts(), options.shard, options.history);
         let mut urgencies = history.urgencies(&recorded.reference, all.iter());
         for (urgency, attempt) in urgencies.iter_mut().zip(&all) {
-            *urgency = earlier.urgency(attempt.key(), *urgency);
+            *urgency = earlier.urgency((attempt.key(), attempt.step), *urgency);
         }
         let mut own: Vec<_> = (0_u32..).zip(all).filter(|(_, attempt)| attempt.shard(shards) == index).collect();
         let urgency = |rank: u32| urgencies[rank as usize];
@@ -126,29 +126,31 @@ impl<'a> Search<'a> {
         locked(&self.queue)
     }
 
-    /// Adds the attempts that it has made.
-    pub(super) fn add_to(&self, earlier: &mut Earlier) {
+    /// Adds the attempts that it has made. Those that have passed count only for runs with the same settings.
+    pub(super) fn add_to(&self, earlier: &mut Earlier, has_same_settings: bool) {
         let results = self.results();
         let violations = results.unconfirmed.iter().chain(&results.findings).filter(|it| !it.rule.is_warning());
         let suspects: Vec<u32> = violations.map(|finding| finding.rank % self.ranks).collect();
         for (rank, attempt) in &self.attempts {
             let end = results.points[attempt.place.0].attempts[attempt.place.1].end;
-            if suspects.contains(rank) {
-                earlier.add_suspect(attempt.key());
-            } else if !attempt.is_pair() {
-                earlier.add_end(attempt.key(), end);
+            let end = if suspects.contains(rank) { AttemptEnd::Violated } else { end };
+            if end == AttemptEnd::Violated || has_same_settings && !attempt.is_pair() {
+                earlier.add((attempt.key(), attempt.step), end);
             }
         }
     }
 
-    /// Its results and its progress, with those of earlier searches for the attempts that it has not repeated.
+    /// Its results and its progress, with those of earlier searches for the attempts that it has not begun to repeat.
     pub(super) fn joined_with(&self, earlier: &Earlier) -> (CallResults, Progress) {
-        let (mut results, mut progress) = (self.results().clone(), self.queue().progress());
-        for (_, attempt) in self.attempts.iter().filter(|(_, attempt)| !attempt.is_optional()) {
-            let known = &mut results.points[attempt.place.0].attempts[attempt.place.1];
-            if let Some(end) = earlier.end(attempt.key()).filter(|_| known.end == AttemptEnd::NotTried) {
+        let mut results = self.results().clone();
+        let queue = self.queue();
+        let mut progress = queue.progress();
+        for (index, (_, attempt)) in self.attempts.iter().enumerate() {
+            let is_open = !attempt.is_optional() && !queue.has_made(index);
+            if let Some(end) = earlier.end((attempt.key(), attempt.step)).filter(|_| is_open) {
+                let known = &mut results.points[attempt.place.0].attempts[attempt.place.1];
                 (known.end, known.awaits_last_pass) = (end, true);
-                progress.made = progress.planned.min(progress.made + 1);
+                progress.made += 1;
                 // The search is complete only when it has judged all attempts by its own reference run.
                 progress.left = progress.left.saturating_sub(1).max(1);
             }
@@ -156,10 +158,16 @@ impl<'a> Search<'a> {
         (results, progress)
     }
 
-    /// Whether it has made all attempts of the whole suite that could show this finding again.
-    pub(super) fn has_tried_all_like(&self, finding: &CallFinding) -> bool {
-        let progress = self.queue().progress();
-        self.recorded.is_whole && progress.left == 0 && (finding.race.is_none() || progress.pairs_left == 0)
+    /// Whether it has made all attempts of the whole suite that could show this finding of an early search again.
+    pub(super) fn has_tried_all_like(&self, finding: &CallFinding, early: &Self) -> bool {
+        let (progress, rank) = (self.queue().progress(), finding.rank % early.ranks);
+        let Some((_, own)) = early.attempts.iter().find(|it| it.0 == rank) else { return false };
+        let results = self.results();
+        let is_made = |it: &Attempt| results.points[it.place.0].attempts[it.place.1].end != AttemptEnd::NotTried;
+        // If a later step suits that attempt better, the one at its own step waits for the last pass.
+        let mut at_step = self.attempts.iter().map(|it| &it.1).filter(|it| it.step == own.step && !it.is_pair());
+        let has_made_its_kind = if own.is_pair() { progress.pairs_left == 0 } else { at_step.all(is_made) };
+        self.recorded.is_whole && progress.left == 0 && has_made_its_kind
     }
 
     /// What there is to do, unless there is no call to break.

@@ -225,6 +225,14 @@ def watch_random(module):
             setattr(module, name, wrapper)
 
 
+def count_tests(suite):
+    """Returns 0 for a suite that cannot count, such as one with a plain function."""
+    try:
+        return suite.countTestCases()
+    except AttributeError:
+        return 0
+
+
 def watch_runner(runner):
     """Observes a class that has the methods of unittest's `TextTestRunner`."""
     hide()
@@ -248,7 +256,7 @@ def watch_runner(runner):
         own._makeResult = make_observed_result
         send_ready()
         try:
-            count = getattr(test, "countTestCases", int)()  # trial removes each test from its suite.
+            count = count_tests(test)  # trial removes each test from its suite.
             result = original(self, test, *args, **kwargs)
             if getattr(result, "shouldStop", False) and result.testsRun < count:
                 send("abort")
