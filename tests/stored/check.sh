@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks that what users stored or wrote with 0.5.0 and the released commits 3420fd6, 7d0cfa1d and d9cf7768 still works.
+# Checks that what users stored or wrote with 0.6.0, 0.5.0 and the released commits 3420fd6, 7d0cfa1d and d9cf7768 still works.
 #
 #     check.sh files PROGRAM   runs the stored files with this build of seedstorm
 #     check.sh code            builds and tests the crates in code/ against this checkout, in its target directory
@@ -11,12 +11,13 @@
 #   reproducers/    runs that must be repeated event for event
 #   corpus/         regressions
 #   shards/         results of two shards, for `merge`
-#   sweep/          a design and its results, as a baseline
+#   sweep/          designs and their results, as baselines
 #   histories/      histories of client operations
 #   models/         small models, counted losses, and their reproducers (7d0cfa1d)
 #   programs/       installed programs, client programs, a Maelstrom node, and their reproducers (7d0cfa1d)
 #   applications/   Compose files with a test that tolerates faults, their reproducers, and a packed image (d9cf7768)
 #   suites/         a project for `test`, with a reproducer, a corpus, shards, accepted findings and a sweep (0.5.0)
+#   races/          a project with a race of two requests, with a reproducer, a corpus and results (0.6.0)
 #   expected/       the exit code and the verdict of each command
 #
 # Runs of state machines must equal those of 7d0cfa1d, event for event. One Raft reproducer of 3420fd6 predates a
@@ -111,6 +112,7 @@ check_state_machines() {
   expect reproducer-holds "$seedstorm" replay reproducers/everything-holds.reproducer.json --json
   expect reproducer-fails "$seedstorm" replay reproducers/raft-incomplete-leader.reproducer.json --json
   expect reproducer-0.5 "$seedstorm" replay reproducers/raft-0.5.reproducer.json --json
+  expect reproducer-0.6 "$seedstorm" replay reproducers/paxos-0.6.reproducer.json --json
   expect corpus "$seedstorm" gate --corpus corpus --json
   expect merge "$seedstorm" merge shards --json
   expect history-kv "$seedstorm" history histories/kv.edn --json
@@ -120,6 +122,7 @@ check_state_machines() {
   expect history-own "$seedstorm" history histories/own-operations.jsonl --operations histories/own-operations.model.json \
     --initial 100 --json
   expect sweep "$seedstorm" sweep sweep/loss.json --out sweep/new --baseline sweep/results/cells.json --json
+  expect sweep-in-turn "$seedstorm" sweep sweep/in-turn.json --out sweep/new-in-turn --baseline sweep/in-turn/cells.json --json
   expect resume "$seedstorm" sweep sweep/loss.json --out sweep/results --json
   expect model-holds "$seedstorm" explore models/small-model-holds.json --json
   expect reproducer-model "$seedstorm" replay models/small-model.reproducer.json --json
@@ -155,6 +158,10 @@ check_programs() {
     expect program-suite-merge "$seedstorm" merge shards --json
     expect program-suite-accepted "$seedstorm" test --faults calls --accept-file accepted.txt --recheck-every 0
     expect program-suite-sweep "$seedstorm" sweep --vary db.latency=1ms,20ms --seeds 2 --out new --baseline sweep/cells.json
+    cd ../races || exit 1
+    expect reproducer-program-race "$seedstorm" replay lost-like.reproducer.json --json
+    expect program-race-corpus "$seedstorm" test --corpus regressions --corpus-only
+    expect program-race-merge "$seedstorm" merge results.json --json
   fi
 }
 
