@@ -124,8 +124,9 @@ fn properties(folder: &Path) -> String {
 }
 
 /// A run of each kind of protocol, so that everything is measured.
-const MEASURED: [&str; 9] = [
+const MEASURED: [&str; 10] = [
     "raft/unsynced",
+    "paxos/default",
     "coordination/default",
     "heartbeat/swim",
     "two_phase/default",

@@ -21,7 +21,7 @@ fn without_rows_a_lost_update_shows_in_the_answers_and_can_be_kept_or_accepted()
     let report = expect(&lab, 1, &format!("{} --fail-fast --jobs 1", TEST.replace(" --no-shrink", ""))).out;
     let shown = ["A: PUT /counts/# B: PUT /counts/#", "body.count of GET /counts/# is 1", "2 if B follows A"];
     assert_has(&report, &shown);
-    assert_has(&report, &["judged by the answers to the GETs", "1 pair of requests raced"]);
+    assert_has(&report, &["judged by the answers to the GETs", "1 pair of requests raced", "one atomic operation"]);
     std::fs::create_dir(lab.path("kept")).unwrap();
     std::fs::rename(lab.path(calls(&lab)["findings"][0]["reproducer"].as_str().unwrap()), lab.path("kept/a.json"))
         .unwrap();

@@ -57,6 +57,9 @@ pub(super) fn check(run: Comparison<'_>) -> Option<Objection> {
     }
     let remedy = if is_of_count || refuses_one {
         "add a unique index, or take a lock before the check"
+    } else if matches!(&cell.place, Place::Column(key, _) if key.is_empty()) {
+        // The value is from an answer, so its store may be one without SQL, such as Redis.
+        "make the read and the write one atomic operation, or take a lock before the read"
     } else {
         "write only the changed columns, compute in SQL, or read with FOR UPDATE"
     };
