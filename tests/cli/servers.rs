@@ -52,10 +52,11 @@ pub(crate) fn shrink_to_two_faults(lab: &Sandbox, found: &ProgramOutput, directo
     let run_on_shrunk = |args: &[&str]| {
         ProgramOutput::of(&lab.command(args).arg(lab.path("shrunk.json")).current_dir(directory).output().unwrap())
     };
+    let (_, reproducer) = found.row("replay it:").rsplit_once(' ').unwrap();
     for budget in ["8", "24", "200"] {
         let said = run_on_shrunk(&[
             "shrink",
-            found.row("reproducer"),
+            reproducer,
             "--budget",
             budget,
             "--jobs",

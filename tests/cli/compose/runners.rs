@@ -55,10 +55,11 @@ fn trial_reports_each_test_also_from_its_workers() {
         return;
     }
     let tests = "from twisted.trial import unittest\nclass Sums(unittest.TestCase):\n  def test_adds(self): pass\n  \
-                 def test_errs(self): self.fail('no sum')\n  def test_planned(self): pass\n  \
-                 test_planned.todo = 'It passes, which trial allows.'";
-    for option in ["", "--jobs=2"] {
-        let lab = with_test(&format!("/usr/bin/python3 -m twisted.trial {option} sums"), &[("sums.py", tests)]);
+                 def test_errs(self): self.fail('no sum')\n";
+    // With workers, Twisted 22.4 itself fails when it prints an unexpected success.
+    let planned = "  def test_planned(self): pass\n  test_planned.todo = 'It passes, which trial allows.'";
+    for (option, tests) in [("", format!("{tests}{planned}")), ("--jobs=2", tests.to_owned())] {
+        let lab = with_test(&format!("/usr/bin/python3 -m twisted.trial {option} sums"), &[("sums.py", &tests)]);
         assert_failures(&lab, &["sums.Sums.test_errs | FailTest: no sum (sums.py:4)"]);
     }
 }

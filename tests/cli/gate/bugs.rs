@@ -35,9 +35,9 @@ fn every_bug_of_a_state_machine_is_found() {
     let list: Value = serde_json::from_str(&run(&lab, "list bugs --json").out).unwrap();
     let mut missed = Vec::new();
     for protocol in list["protocols"].as_array().unwrap() {
-        let name = protocol["name"].as_str().filter(|name| !["program", "maelstrom"].contains(name));
-        for (name, bug) in protocol["bugs"].as_array().unwrap().iter().filter_map(|bug| name.zip(bug["name"].as_str()))
-        {
+        let name = protocol["name"].as_str().unwrap();
+        // Programs have no injected bugs.
+        for bug in protocol["bugs"].as_array().into_iter().flatten().map(|bug| bug["name"].as_str().unwrap()) {
             let said = run(&lab, &format!("gate {name} --bug {bug} --fail-fast --no-shrink --no-reports"));
             missed.extend((![1, 3].contains(&said.code)).then(|| format!("{name} {bug}: {}", said.code)));
         }
