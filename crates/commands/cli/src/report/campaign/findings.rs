@@ -82,12 +82,14 @@ fn add_likely_causes(out: &mut TextReport, entry: &Entry<'_>) {
 fn add_short_story(out: &mut TextReport, entry: &Entry<'_>) {
     let mut head = TextReport::new(out.format());
     head.row("", &clipped(&entry.subtitle, 200));
+    if entry.explanation.is_none() {
+        add_evidence(&mut head, entry, 1 + STORY_LINES / 3, 2 * out.room());
+    }
     add_rows(&mut head, entry.rows.iter().filter(|row| row.content == Content::File));
     add_likely_causes(&mut head, entry);
     out.append(&head);
-    match entry.explanation {
-        Some(story) => explanation::add_within(out, story, STORY_LINES.saturating_sub(head.height())),
-        None => add_evidence(out, entry, 1 + STORY_LINES / 3, 2 * out.room()),
+    if let Some(story) = entry.explanation {
+        explanation::add_within(out, story, STORY_LINES.saturating_sub(head.height()));
     }
     add_rows(out, &entry.replay);
 }
