@@ -29,9 +29,11 @@ fn ends_with_exception(output: &str) -> bool {
     if lines.next().is_some_and(|last| last.starts_with("Node.js v")) {
         return true;
     }
-    // Python goes on after an exception in a thread, a task or an exit handler, and names these above the traceback.
+    // Python goes on after an exception in a thread, a task, an exit handler or a `Deferred` of Twisted, and names
+    // these above the traceback.
+    let survived = ["Exception ", "future: ", "Error in ", "Unhandled error in "];
     lines.find(|line| !line.starts_with(' ')) == Some("Traceback (most recent call last):")
-        && !lines.next().is_some_and(|line| starts_with_any(line, &["Exception ", "future: ", "Error in "]))
+        && !lines.next().is_some_and(|line| starts_with_any(line, &survived))
 }
 
 impl CommandErrors {
