@@ -310,7 +310,7 @@ pub struct Settings {
     /// Setting this to `true` also turns off placeholders such as `{index}`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub containers: bool,
-    /// Makes the machine behave as a Docker container in all details. For example, its names resolve only while its
+    /// Makes the machine behave more like a Docker container. For example, its names resolve only while its
     /// program runs, and mounted files keep their modes. seedstorm sets this field for each service of a Compose file.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub docker: Option<Docker>,

@@ -226,7 +226,7 @@ impl<'a> Enumeration<'a> {
         locked(&self.searches).last().cloned()
     }
 
-    /// What these searches leave to one that makes these runs.
+    /// Collects the suspects and the passed attempts of earlier searches, for a search that makes these runs.
     fn earlier(runs: &Runs<'a>, searches: &[Arc<Search<'a>>]) -> Earlier {
         let mut earlier = Earlier::default();
         searches.iter().for_each(|it| it.add_to(&mut earlier, it.runs.stepping == runs.stepping));
@@ -327,17 +327,17 @@ fn add_early_findings(
     (last, shorter): (&Search<'_>, &[Arc<Search<'_>>]),
     observer: &dyn Observer,
 ) {
+    let is_not_among =
+        |finding: &CallFinding, all: &[CallFinding]| all.iter().all(|it| it.identity() != finding.identity());
     let mut dismissed = locked(&last.dismissed).clone();
     for early in shorter.iter().rev() {
         let CallResults { findings, unconfirmed, .. } = early.results().clone();
-        let is_open = |finding: &CallFinding| dismissed.iter().all(|it| it.identity() != finding.identity());
-        for finding in findings.into_iter().filter(is_open) {
-            let is_known = results.findings.iter().any(|it| it.identity() == finding.identity());
-            if !is_known && !last.has_tried_all_like(&finding, early) {
+        for finding in findings.into_iter().filter(|it| is_not_among(it, &locked(&last.dismissed))) {
+            if is_not_among(&finding, &results.findings) && !last.has_tried_all_like(&finding, early) {
                 results.add_finding(finding);
             }
         }
-        for finding in unconfirmed.into_iter().filter(is_open) {
+        for finding in unconfirmed.into_iter().filter(|it| is_not_among(it, &dismissed)) {
             match results.has_equal(&finding) {
                 false if last.has_tried_all_like(&finding, early) => observer.dismissed(&finding),
                 false => results.unconfirmed.push(finding),

@@ -12,7 +12,7 @@ type Occurrence = (u64, usize);
 pub(super) struct Earlier {
     /// The keys of the attempts that have shown a violation, whether it is confirmed or not.
     suspects: BTreeSet<u64>,
-    /// How the attempts have ended that have passed. Others must be repeated to give their warnings or gaps.
+    /// The results of the attempts that have passed. Others must be repeated to give their warnings or gaps.
     passed: BTreeMap<Occurrence, AttemptEnd>,
 }
 

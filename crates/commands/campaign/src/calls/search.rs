@@ -126,7 +126,7 @@ impl<'a> Search<'a> {
         locked(&self.queue)
     }
 
-    /// Adds the attempts that it has made. Those that have passed count only for runs with the same settings.
+    /// Adds the attempts of this search. Those that have passed count only for runs with the same settings.
     pub(super) fn add_to(&self, earlier: &mut Earlier, has_same_settings: bool) {
         let results = self.results();
         let violations = results.unconfirmed.iter().chain(&results.findings).filter(|it| !it.rule.is_warning());
@@ -163,11 +163,12 @@ impl<'a> Search<'a> {
         let (progress, rank) = (self.queue().progress(), finding.rank % early.ranks);
         let Some((_, own)) = early.attempts.iter().find(|it| it.0 == rank) else { return false };
         let results = self.results();
-        let is_made = |it: &Attempt| results.points[it.place.0].attempts[it.place.1].end != AttemptEnd::NotTried;
-        // If a later step suits that attempt better, the one at its own step waits for the last pass.
-        let mut at_step = self.attempts.iter().map(|it| &it.1).filter(|it| it.step == own.step && !it.is_pair());
-        let has_made_its_kind = if own.is_pair() { progress.pairs_left == 0 } else { at_step.all(is_made) };
-        self.recorded.is_whole && progress.left == 0 && has_made_its_kind
+        let is_judged = |it: &Attempt| results.points[it.place.0].attempts[it.place.1].end > AttemptEnd::Inconclusive;
+        let is_same = |it: &Attempt| (it.key(), it.step) == (own.key(), own.step);
+        // A longer recording may have moved that attempt to another step, or to the last pass.
+        let has_repeated_it = self.attempts.iter().any(|(_, it)| is_same(it) && is_judged(it));
+        let has_made_all = progress.pairs_left + progress.left_in_last_pass == 0;
+        self.recorded.is_whole && progress.left == 0 && (has_repeated_it || has_made_all)
     }
 
     /// What there is to do, unless there is no call to break.
