@@ -93,6 +93,11 @@ fn use_program(installed: &Path) {
     let reproducer = files.find(|file| file.to_string_lossy().ends_with(".reproducer.json")).expect("it was saved");
     let replayed = ends_with(1, seedstorm("replay").arg(reproducer));
     assert!(replayed.contains("VIOLATED: committed_durable"), "{replayed}");
+    ends_with(0, &mut seedstorm("sweep raft --vary crashes=0..30 --seeds 4"));
+    assert!(folder.path().join("reports/raft-crashes/index.html").is_file());
+    if cfg!(all(target_os = "linux", target_arch = "x86_64")) {
+        assert!(ends_with(0, &mut seedstorm("test --seeds 1 -- true")).contains("HOLDS: no failure in 1 seed"));
+    }
 }
 
 /// A repository with the files as they are now. Equal files give an equal commit, which is not built again.
