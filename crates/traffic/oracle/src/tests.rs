@@ -165,12 +165,13 @@ pub(crate) fn check(without_fault: &str, with_fault: &str, expected: &str) {
 }
 
 /// The answers of a script and the rows of the table `t`, each with its key, as in `200 409 | 1 name=a, 2 name=b`.
+/// The key `_` stands for the empty one, which the values from the answer to a GET have.
 pub(crate) fn played(text: &str) -> Played {
     let (answers, rows) = text.split_once('|').unwrap();
     let row = |text: &str| {
         let mut words = text.split_whitespace();
         let cell = |word: &str| word.split_once('=').map(|(column, value)| (column.into(), value.to_owned()));
-        Some((words.next()?.to_owned(), words.filter_map(cell).collect()))
+        Some((words.next()?.trim_start_matches('_').to_owned(), words.filter_map(cell).collect()))
     };
     let by_key: BTreeMap<String, Row> = rows.split(',').filter_map(row).collect();
     let tables = [("t".into(), Rows { count: by_key.len(), by_key: Some(by_key) })].into();

@@ -159,6 +159,24 @@ mod tests {
     }
 
     #[test]
+    fn a_value_from_an_answer_gets_a_remedy_without_sql() {
+        let expected = "
+            lost_update (t with POST /take)
+            | two requests at once leave wrong data in t
+            | fault: another request runs while api waits for db, at UPDATE t
+            | in order: A: POST /take                    B: POST /take
+            SELECT FROM t
+            SELECT FROM t
+            UPDATE t
+            UPDATE t
+            | result: n of t is 47
+            | allowed: 44 if B follows A
+            | to fix: make the read and the write one atomic operation, or take a lock before the read";
+        let controls = ["| _ n=50", "200 | _ n=47", "200 200 | _ n=44"];
+        check_script([WITHDRAWAL, RACE], &controls, "200 200 | _ n=47", expected);
+    }
+
+    #[test]
     fn a_serial_result_or_a_refused_request_is_no_lost_update() {
         let controls = ["| 1 n=50", "200 | 1 n=47", "200 200 | 1 n=44"];
         check_script([WITHDRAWAL, RACE], &controls, "200 200 | 1 n=44", "");
