@@ -365,6 +365,7 @@ fn a_failed_test_does_not_explain_other_errors_of_the_command() {
         (format!("{tap}{traceback}KeyError: 1\nmake: *** [test] Error 1"), 2, Some("KeyError: 1")),
         (format!("{tap}{traceback}KeyError: 1\nthe server has stopped"), 1, None),
         (format!("{tap}Exception in thread a:\n{traceback}KeyError: 1"), 1, None),
+        (format!("{tap}done\nUnhandled error in Deferred:\n\n{traceback}KeyError: 1"), 1, None),
         (format!("{tap}{traceback}subprocess.CalledProcessError: 1"), 1, None),
         (format!("{tap}TypeError: no\n    at f (node:a:1:1)\n\nNode.js v20"), 1, Some("TypeError: no")),
         (format!("{tap}# Error: some asynchronous activity after"), 1, Some("Error: some asynchronous activity after")),

@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use seedstorm_oracle::history::Urgency;
 use seedstorm_oracle::results::AttemptEnd;
 
+use super::Progress;
+
 /// An attempt's key and its step. A longer recording may have a better step for the same key.
 type Occurrence = (u64, usize);
 
@@ -50,9 +52,22 @@ impl Earlier {
     }
 }
 
+/// Whether the search of the whole suite, with these results and this progress, replaces an early result.
+///
+/// A longer recording may have moved that attempt to another step, or to the last pass. A complete search replaces all
+/// results, even with inconclusive ones, so that its findings do not depend on how far the early searches have got.
+pub(super) fn is_superseded(
+    early: Occurrence,
+    mut ends: impl Iterator<Item = (Occurrence, AttemptEnd)>,
+    progress: Progress,
+) -> bool {
+    let is_repeated = ends.any(|(occurrence, end)| occurrence == early && end > AttemptEnd::Inconclusive);
+    progress.left == 0 && (is_repeated || progress.pairs_left + progress.left_in_last_pass == 0)
+}
+
 #[cfg(test)]
 mod tests {
-    use super::AttemptEnd::{NotTried, Recovered, Violated, Warned};
+    use super::AttemptEnd::{Inconclusive, NotTried, Recovered, Violated, Warned};
     use super::Urgency::{Failed, Tried, Untried};
     use super::*;
 
@@ -74,5 +89,24 @@ mod tests {
         earlier.add((1, 10), Recovered);
         assert_eq!((earlier.end((1, 300)), earlier.urgency((1, 300), Untried)), (None, Untried));
         assert_eq!(earlier.urgency((1, 10), Failed), Failed);
+    }
+
+    #[test]
+    fn an_early_result_stays_until_its_attempt_is_repeated_or_the_search_is_complete() {
+        let complete = Progress::default();
+        let in_last_pass = Progress { left_in_last_pass: 1, ..complete };
+        for (step, end, progress, expected) in [
+            (10, Recovered, in_last_pass, true),
+            (10, Recovered, Progress { left: 1, ..complete }, false),
+            (10, NotTried, in_last_pass, false),
+            (10, Inconclusive, in_last_pass, false),
+            (300, Recovered, in_last_pass, false),
+            (300, Recovered, Progress { pairs_left: 1, ..complete }, false),
+            (300, Recovered, complete, true),
+            (10, Inconclusive, complete, true),
+        ] {
+            let ends = [((2, 10), Recovered), ((1, step), end)].into_iter();
+            assert_eq!(is_superseded((1, 10), ends, progress), expected, "{step} {end:?} {progress:?}");
+        }
     }
 }

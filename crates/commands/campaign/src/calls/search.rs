@@ -12,7 +12,7 @@ use seedstorm_oracle::experiment::Experiment;
 use seedstorm_oracle::history::Urgency;
 use seedstorm_oracle::results::{AttemptEnd, CallFinding, CallResults, Gap};
 
-use super::earlier::Earlier;
+use super::earlier::{Earlier, is_superseded};
 use super::investigation::Investigation;
 use super::queue::{Pass, Queue, Task};
 use super::runs::{Finished, Halt, Runs};
@@ -163,12 +163,9 @@ impl<'a> Search<'a> {
         let (progress, rank) = (self.queue().progress(), finding.rank % early.ranks);
         let Some((_, own)) = early.attempts.iter().find(|it| it.0 == rank) else { return false };
         let results = self.results();
-        let is_judged = |it: &Attempt| results.points[it.place.0].attempts[it.place.1].end > AttemptEnd::Inconclusive;
-        let is_same = |it: &Attempt| (it.key(), it.step) == (own.key(), own.step);
-        // A longer recording may have moved that attempt to another step, or to the last pass.
-        let has_repeated_it = self.attempts.iter().any(|(_, it)| is_same(it) && is_judged(it));
-        let has_made_all = progress.pairs_left + progress.left_in_last_pass == 0;
-        self.recorded.is_whole && progress.left == 0 && (has_repeated_it || has_made_all)
+        let end = |it: &Attempt| results.points[it.place.0].attempts[it.place.1].end;
+        let ends = self.attempts.iter().map(|(_, it)| ((it.key(), it.step), end(it)));
+        self.recorded.is_whole && is_superseded((own.key(), own.step), ends, progress)
     }
 
     /// What there is to do, unless there is no call to break.
