@@ -34,14 +34,16 @@ use crate::terminal::units::wall_time;
 ///
 /// For example, `seedstorm test -- pytest` starts the services of the Compose file in this directory, if there is one,
 /// and runs pytest in two ways. First, a few seeds delay threads and packets as a busy machine does. Each test that
-/// fails gets the least delay that breaks it. Then each call between the services is broken once. The application may
-/// answer with an error, but not with a false success. Each finding gets a reproducer that fails every time.
+/// fails gets the least delay that breaks it. Then each call between the services is broken once, and pairs of requests
+/// race. The application may answer with an error, but not with a false success. Each finding gets a reproducer that
+/// fails every time.
 ///
-/// The command ends when all calls have been tried, unless --for or --seeds asks for more seeds. If there is no call to
-/// break, the seeds get all the time.
+/// The command ends when the time is up, or when all calls have been tried and neither --for nor --seeds asks for more
+/// seeds. If there is no call to break, the seeds get all the time.
 ///
-/// The exit code is 0 if all holds, 1 if a rule is violated or a test can fail, 3 for a liveness violation, and 5 if
-/// nothing was tested. Warnings, accepted findings, and tests that only fail with an injected error do not change it.
+/// The exit code is 0 if nothing has failed, even if the verdict is INCOMPLETE. It is 1 if a rule is violated or a test
+/// can fail, 3 for a liveness violation, and 5 if nothing was tested. Warnings, accepted findings, and tests that only
+/// fail with an injected error do not change it.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
     #[command(flatten)]
