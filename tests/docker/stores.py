@@ -91,6 +91,8 @@ def a_full_disk() -> None:
 
 
 def an_interrupt() -> None:
+    # A shell makes a job in the background ignore SIGINT. Children would inherit that, but not this handler.
+    signal.signal(signal.SIGINT, signal.default_int_handler)
     for step in ("build", "save"):
         directory = built_project(f"RUN echo {step} >/step\n")
         CALLS.write_text("")
