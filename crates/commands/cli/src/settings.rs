@@ -1,9 +1,10 @@
-//! Changes the settings of a scenario, as `--set` and `--vary` do. A setting is a path such as `network.latency`, or
-//! the plain name of a fault such as `crashes`.
+//! Changes the settings of a scenario, as `--set` and `--vary` do. A setting is a path such as `network.latency`, the
+//! plain name of a fault such as `crashes`, or a short name such as `timeout`.
 
-mod fault_defaults;
+mod alternatives;
+mod conflicts;
 mod node_settings;
-mod plain_faults;
+mod short_names;
 #[cfg(test)]
 mod tests;
 mod values;
@@ -12,47 +13,112 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-pub(crate) use fault_defaults::{NEVER, is_never, random_faults};
+pub(crate) use conflicts::{give_way, given_times};
 use node_settings::{inherit, own_setting};
-pub(crate) use plain_faults::{PlainFault, lossy_links};
 use seedstorm_application::spec::PROTOCOL;
 use seedstorm_base::suggest::closest_name;
 use seedstorm_base::time::Span;
 use seedstorm_campaign::runner::Runner;
 use seedstorm_campaign::shipped;
-use seedstorm_kernel::scenario::setting::{get, set, without_indices};
-pub(crate) use values::{parse_value, text_of};
+pub(crate) use seedstorm_kernel::scenario::fault_defaults::{NEVER, is_never, random_faults};
+pub(crate) use seedstorm_kernel::scenario::plain_faults::{PlainFault, REPAIR, REPAIR_PATH, lossy_links};
+pub(crate) use seedstorm_kernel::scenario::setting::text_of;
+use seedstorm_kernel::scenario::setting::{get, without_indices};
+use seedstorm_kernel::scenario::{fault_defaults, plain_faults};
+use seedstorm_model::fault::Target;
+pub(crate) use short_names::{INTERVAL, SHORT_NAMES, TIMEOUT};
+pub(crate) use values::parse_value;
 
 /// Settings by their names, with their new values.
 pub(crate) type Changes<'a> = [(&'a String, &'a Value)];
 
-/// Changes these settings. Returns a sentence for each plain name, and for the defaults that faults have got.
+/// How the faults of `crashes=N` are scheduled.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Crashes {
+    /// One at a time, unless the user sets `faults.crash.per`. `run` and `gate` do this.
+    OneAtATime,
+    /// At random times and independently for each node, as in a real cluster. Sweeps do this.
+    Independent,
+    /// One at a time, whatever the user sets. The stored sweeps of version 0.6 were measured in this way.
+    AlwaysOneAtATime,
+}
+
+/// Changes these settings. Returns a sentence for each plain or short name, and for the defaults that faults have got.
 ///
 /// # Errors
 /// A value is invalid, or does not fit into the scenario. The message begins with the name of the setting.
-pub(crate) fn apply(scenario: &mut Value, changes: &Changes<'_>) -> Result<Vec<String>, String> {
+pub(crate) fn apply(scenario: &mut Value, changes: &Changes<'_>, crashes: Crashes) -> Result<Vec<String>, String> {
     let paths = || changes.iter().filter(|(name, _)| PlainFault::named(name).is_none());
-    // A node's own setting starts from the shared one, which may change too.
-    let (own, shared): (Vec<_>, Vec<_>) = paths().partition(|(path, _)| own_setting(path).is_some());
-    for &(path, value) in shared.into_iter().chain(own) {
+    let given: Vec<(PlainFault, Value)> =
+        changes.iter().filter_map(|&(name, value)| Some((PlainFault::named(name)?, value.clone()))).collect();
+    let mut plain = plain_faults::take_stated(scenario).map_err(|error| error.to_string())?;
+    plain.retain(|(fault, _)| changes.iter().all(|(name, _)| path_of(name) != fault.path()));
+    let states_crashes = !scenario["faults"]["crash"]["every"].is_null();
+    drop_schedules(scenario, &given);
+
+    // The protocol decides what other names mean, and a node's own setting starts from the shared one.
+    let mut ordered: Vec<_> = paths().collect();
+    ordered.sort_by_key(|(path, _)| (*path != "protocol", own_setting(path).is_some()));
+    let mut notes = Vec::new();
+    for &(path, value) in ordered {
         inherit(scenario, path)?;
         let protocol = value.as_str().filter(|_| path == "protocol").map(shipped::protocol_name);
-        set(scenario, path, protocol.map_or_else(|| value.clone(), Value::from))?;
-    }
-    let mut notes = Vec::new();
-    for (name, value) in changes {
-        if let Some(fault) = PlainFault::named(name) {
-            notes.extend(fault.apply(scenario, value).map_err(|why| format!("{name}: {why}"))?);
+        notes.extend(short_names::set(scenario, path, &protocol.map_or_else(|| value.clone(), Value::from))?);
+        let groups = scenario["nodes"].as_u64().filter(|_| protocol.is_some());
+        if let Some(groups) = groups.and_then(|count| short_names::groups(scenario, count)) {
+            scenario["nodes"] = groups;
         }
     }
-    let kinds: BTreeSet<&str> = paths().filter_map(|(path, _)| fault_kind(path)).collect();
+    if crashes == Crashes::AlwaysOneAtATime {
+        drop_schedules(scenario, &given);
+    }
+    plain.extend(given);
+    let has_rate = plain.iter().any(|(fault, _)| *fault == PlainFault::Crashes);
+    if crashes == Crashes::Independent && (has_rate || !states_crashes && scenario["faults"]["crash"].is_object()) {
+        make_independent(&mut scenario["faults"]["crash"], has_rate);
+    }
+    for (fault, value) in plain {
+        notes.extend(fault.apply(scenario, &value).map_err(|why| format!("{}: {why}", fault.name()))?);
+    }
+    let kinds: BTreeSet<&str> = paths().filter_map(|(name, _)| fault_kind(path_of(name))).collect();
     notes.extend(kinds.into_iter().filter_map(|kind| fault_defaults::complete(scenario, kind)));
     Ok(notes)
 }
 
-/// The path that a name stands for.
+/// Removes the schedules of the random faults that these rates replace.
+fn drop_schedules(scenario: &mut Value, rates: &[(PlainFault, Value)]) {
+    for (fault, _) in rates {
+        if let Some(Value::Object(stated)) = scenario.pointer_mut(&format!("/faults/{}", fault.kind())) {
+            stated.retain(|field, _| field != "per" && field != "after");
+        }
+    }
+}
+
+/// Lets crashes come at random times, unless they say otherwise. By default, half of them would wait for the node's
+/// next event, such as its heartbeat. With a rate, each node that a crash may choose gets a sequence of its own.
+fn make_independent(crash: &mut Value, has_rate: bool) {
+    if !crash.is_object() || crash.get("one_of").is_some() {
+        *crash = serde_json::json!({});
+    }
+    let target = seedstorm_base::json::from_value(&crash["who"]);
+    let hits_one = crash["who"].is_null() || matches!(target, Ok(Target::Any | Target::Group(_) | Target::Groups(_)));
+    if crash["strike"].is_null() {
+        crash["strike"] = "between".into();
+    }
+    if has_rate && hits_one && crash["per"].is_null() {
+        crash["per"] = "spread".into();
+    }
+}
+
+/// The path that a name stands for, as far as that does not depend on the protocol.
 pub(crate) fn path_of(name: &str) -> &str {
-    PlainFault::named(name).map_or(name, |fault| fault.path())
+    if name == REPAIR { REPAIR_PATH } else { PlainFault::named(name).map_or(name, |fault| fault.path()) }
+}
+
+/// Whether two names stand for the same setting of this scenario.
+pub(crate) fn are_same(scenario: &Value, one: &str, other: &str) -> bool {
+    let stands_for = |short: &str, path: &str| short_names::paths(scenario, short).iter().any(|it| it == path);
+    path_of(one) == path_of(other) || stands_for(one, other) || stands_for(other, one)
 }
 
 /// The kind of random fault of which a path is a setting, such as `crash` for `faults.crash.down`.
@@ -123,13 +189,13 @@ impl KnownPaths {
         let shared = own_setting(name).map(|(_, setting)| format!("params.{setting}"));
         let path = shared.as_deref().unwrap_or(name);
         let is_stated = get(scenario, path).is_some() || get(scenario, name).is_some();
-        let Some(known) = self.0.as_ref().filter(|_| !is_stated && PlainFault::named(name).is_none()) else {
-            return Ok(());
-        };
+        let has_own_name = PlainFault::named(name).is_some() || SHORT_NAMES.contains(&name);
+        let Some(known) = self.0.as_ref().filter(|_| !is_stated && !has_own_name) else { return Ok(()) };
         if known.contains(&without_indices(path)) {
             return Ok(());
         }
         let mut near: Vec<&str> = PlainFault::meant_by(name).map(PlainFault::name).into_iter().collect();
+        near.extend(closest_name(name, SHORT_NAMES));
         let mut with_section: Vec<&str> = known.iter().map(String::as_str).collect();
         with_section.retain(|known| known.strip_suffix(path).is_some_and(|section| section.ends_with('.')));
         near.extend(with_section.into_iter().min_by_key(|known| known.matches('.').count()));
@@ -138,8 +204,8 @@ impl KnownPaths {
         }
         let near = if near.is_empty() { String::new() } else { format!("; did you mean {}?", near.join(" or ")) };
         Err(format!(
-            "scenarios have no such setting{near} (the faults are crashes, partitions, loss and delay; `schema` shows \
-             all settings)"
+            "scenarios have no such setting{near} (the faults are crashes, partitions, loss and delay, and the times are \
+             interval, timeout and repair; `schema` shows all settings)"
         ))
     }
 }

@@ -273,6 +273,16 @@ impl Distribution {
         }
     }
 
+    /// The mean of evenly spaced samples, in whole milliseconds if it is longer than ten.
+    #[must_use]
+    pub fn mean(&self) -> Span {
+        const SAMPLES: u64 = 1_000;
+        let samples = (0..SAMPLES).map(|n| self.sample(u64::MAX / (2 * SAMPLES) * (2 * n + 1)).0 as f64);
+        let mean = samples.sum::<f64>() / SAMPLES as f64;
+        let unit = if mean > 1e7 { 1e6 } else { 1.0 };
+        rounded(libm::round(mean / unit) * unit)
+    }
+
     /// The same shape with every duration multiplied by `factor`.
     #[must_use]
     pub fn scaled(&self, factor: f64) -> Self {

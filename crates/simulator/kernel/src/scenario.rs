@@ -10,9 +10,13 @@ mod environment;
 mod error;
 mod explain;
 mod explore;
+#[doc(hidden)]
+pub mod fault_defaults;
 mod nodes;
 mod open_settings;
 mod pairwise;
+#[doc(hidden)]
+pub mod plain_faults;
 mod reproducer;
 #[cfg(feature = "schema")]
 mod schema;

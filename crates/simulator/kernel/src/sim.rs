@@ -79,6 +79,8 @@ use measures::leadership::LeadershipStats;
 use measures::majority::MajorityUptime;
 use measures::messages::MessageCounter;
 pub use measures::messages::{MessageKindStats, MessageStats};
+use measures::period::MeasuredPeriod;
+pub use measures::period::PeriodTotals;
 use network::{Network, Ordinals};
 use node::{Slot, Table};
 use orchestration::Orchestration;
@@ -189,6 +191,7 @@ pub struct Sim<P: Process, C: Properties<P>, W: Workload<P>> {
     phase_state: PhaseState,
     orchestration: Option<Orchestration<P>>,
     leadership: LeadershipStats,
+    period: MeasuredPeriod,
     majority: MajorityUptime,
     counters: Counters,
     instant_guard: InstantGuard,
@@ -263,6 +266,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             phase_state: PhaseState::new(&world),
             orchestration: None,
             leadership: LeadershipStats::default(),
+            period: MeasuredPeriod::default(),
             majority: MajorityUptime::new(NodeSet::range(
                 layout.groups().first().map_or(0..0, |group| group.members.clone()),
             )),
@@ -463,7 +467,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             WorldEvent::Crash { .. }
             | WorldEvent::Refused { .. }
             | WorldEvent::Pause { .. }
-            | WorldEvent::Retire { .. } => self.note_failure(),
+            | WorldEvent::Retire { .. } => self.note_node_failure(),
             WorldEvent::Boot { .. } | WorldEvent::Resume { .. } => self.note_repair(),
             WorldEvent::Phase(Phase::Liveness | Phase::Over) => self.leadership.end_phase(self.now),
             _ => {}

@@ -313,6 +313,10 @@ pub trait Process: Sized + Debug + 'static {
     /// system has recovered after the faults.
     const IS_OPAQUE: bool = false;
 
+    /// Whether a new cluster needs time before it can answer, although it reports no election. The measurements of
+    /// its clients then begin with the first answer.
+    const HAS_START_UP: bool = false;
+
     /// Describes why the node has just [refused](Io::refuse) to run, if it knows more than the reason that it gave.
     fn refusal(&self) -> Option<Evidence> {
         None

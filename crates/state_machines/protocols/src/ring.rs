@@ -71,6 +71,9 @@ impl Process for Ring {
     type Reply = Reply;
     type Fact = Fact;
 
+    // Members wait until the monitors have elected their leader.
+    const HAS_START_UP: bool = true;
+
     fn boot(disk: &Disk, io: &mut Io<'_, Self>) -> Self {
         if io.layout().group_of(io.me()) == 0 {
             let monitor = serve(io, |io| Coordination::boot(&disk.monitor, io));

@@ -9,6 +9,7 @@ use super::wire::{self, Observations, Part};
 use seedstorm_base::rng::Digest;
 use seedstorm_base::time::Span;
 use seedstorm_kernel::sim::{Availability, Liveness, Outcome};
+use seedstorm_model::orchestrator::REPORTED;
 use seedstorm_model::property::measure::{Measure, Reading, Waits};
 
 /// One run.
@@ -177,6 +178,38 @@ pub const VIOLATIONS: &str = "violations";
 /// The metric for the synchronous disk writes of state machines.
 pub const FORCED_WRITES: &str = "forced_writes_per_operation";
 
+/// The metric for the length of the recovery in the liveness phase.
+pub const RECOVERY: &str = "recovery";
+
+/// The measurements of properties that a sweep takes when the faults stop, because the calm liveness phase would dilute
+/// them. The others need the end of the run, as `lost_writes` does, or leave that phase out themselves.
+pub const ENDING_WITH_FAULTS: [&str; 24] = [
+    "aborted",
+    "attempts_per_request",
+    "blocked",
+    "blocked_per_transaction",
+    "blocked_until_restart",
+    "burn_rate_false_alarms",
+    "committed",
+    "cusum_false_alarms",
+    "deleted_reads",
+    "few_copies",
+    "goodput_share",
+    "lock_time",
+    "locked_out",
+    "losses",
+    "missed_own_write",
+    "noticed",
+    "response_time",
+    "siblings",
+    "stale_reads",
+    "staleness",
+    "threshold_false_alarms",
+    "time_to_data_loss",
+    "time_to_majority_loss",
+    "two_primaries",
+];
+
 /// Returns the name of the metric of a figure: `latency` for `latency.p99`.
 #[doc(hidden)]
 pub fn metric_of(figure: &str) -> &str {
@@ -187,9 +220,11 @@ pub fn metric_of(figure: &str) -> &str {
 /// of the properties. Every run has all of these, even without data, so that their names are always known.
 #[must_use]
 pub fn measures(outcome: &Outcome) -> Vec<Measure> {
-    let each = |total| Reading::CountEach { total, of: outcome.operations };
+    let totals = &outcome.course.totals;
+    let each = |total| Reading::CountEach { total, of: totals.operations };
+    let has_failed = outcome.ledger.used().any(|kind| kind.took_effect > 0) || outcome.counters.lost > 0;
     let recovered = match outcome.liveness {
-        Liveness::Converged { after, .. } => vec![after],
+        Liveness::Converged { after, .. } if has_failed => vec![after],
         _ => Vec::new(),
     };
     let mut measures = client_measures(&outcome.clients);
@@ -198,22 +233,27 @@ pub fn measures(outcome: &Outcome) -> Vec<Measure> {
         Measure::new(
             "messages_per_operation",
             "messages per client operation, including messages to and from clients",
-            each(outcome.counters.sent),
+            each(totals.messages),
         ),
         Measure::new(
             FORCED_WRITES,
             "synchronous disk writes per client operation: records for which a node waited until they were synced",
-            each(outcome.counters.forced),
+            each(totals.forced_writes),
         ),
         Measure::new(
-            "recovery",
-            "the time that the system took to recover after the faults stopped, in runs in which it recovered",
+            RECOVERY,
+            "the time that the system took to recover after the faults stopped, in runs in which something failed and \
+             it recovered; a sweep of a state machine measures it only on request",
             Reading::Times(recovered),
         ),
     ]);
     // A program may report a number under any name.
     let taken: Vec<&str> = measures.iter().map(|measure| measure.name).chain([VIOLATIONS]).collect();
-    measures.extend(outcome.measures.iter().filter(|measure| !taken.contains(&measure.name)).cloned());
+    for own in outcome.measures.iter().filter(|measure| !taken.contains(&measure.name)) {
+        let ends_with_faults = ENDING_WITH_FAULTS.contains(&own.name) && own.about != REPORTED;
+        let earlier = totals.measures.iter().find(|earlier| ends_with_faults && earlier.name == own.name);
+        measures.push(earlier.unwrap_or(own).clone());
+    }
     measures
 }
 
@@ -258,7 +298,8 @@ fn client_measures(clients: &Availability) -> Vec<Measure> {
         .larger_is_better(),
         Measure::new(
             "latency",
-            "the time from when an operation was scheduled to start until its response",
+            "the time from when an operation was scheduled to start until its response, after the first leader election \
+             if there is one",
             Reading::Waits(clients.latency.clone()),
         ),
         Measure::new(

@@ -14,20 +14,23 @@ use crate::options::shard;
 use crate::options::suite_args::SuiteArgs;
 use crate::options::sweep_files::{self, SweepFiles};
 use crate::report::chart::ChartError;
+use crate::report::sweep::page::RenderedChart;
 use crate::report::sweep::{application, text};
 use crate::report::terminal::{count, plural, short_duration};
+use crate::settings::SHORT_NAMES;
 use crate::sweep::axis::Axis;
 use crate::sweep::baseline::{self, Comparison, Tolerance};
 use crate::sweep::cell::Cell;
 use crate::sweep::engine::{self, SweepError, SweepJob, SweepOutcome, measure_run};
-use crate::sweep::journal::{CELLS, ExistingResults, FinishedCell, Journal};
+use crate::sweep::journal::{CELLS, ExistingResults, FinishedCell, Journal, was_begun_with_other_metrics};
 use crate::sweep::precision::{PrecisionTarget, Width};
+use crate::sweep::results::EARLIER_METRICS;
 use crate::sweep::{Design, Header, Results, metrics};
 use crate::terminal::console::Console;
 use crate::terminal::error::CliError;
 use crate::terminal::exit::Exit;
-use crate::terminal::interrupt;
 use crate::terminal::sweep_progress::SweepProgress;
+use crate::terminal::{browser, interrupt};
 use seedstorm_base::suggest::unknown_name;
 use seedstorm_base::time::Span;
 use seedstorm_campaign::campaign::{Job, Shard};
@@ -35,8 +38,8 @@ use seedstorm_campaign::runner::Runner;
 
 /// Run a parameter sweep: measure a grid of settings with many seeds, and plot the results
 ///
-/// The name of a protocol, such as raft, stands for a calm cluster under load. Without --vary, the sweep varies
-/// crashes, partitions, message loss and delays in turn.
+/// The name of a protocol, such as raft, stands for a calm cluster under load. Several names, as in `sweep raft paxos
+/// 2pc`, compare these protocols. Without --vary, the sweep varies crashes, partitions, message loss and delays in turn.
 ///
 /// Each combination of settings is a cell of the grid. seedstorm writes cells.json, cells.csv, the charts as SVG and
 /// PNG, and an HTML report, index.html. To resume a sweep that was interrupted or killed, run the same command again.
@@ -49,9 +52,13 @@ pub(crate) struct Args {
     /// `list scenarios`) [default: the application in the working directory, as for `test`]
     #[arg(value_name = "FILE")]
     file: Option<PathBuf>,
+    /// Further protocols to compare with the first one
+    #[arg(value_name = "PROTOCOL")]
+    others: Vec<PathBuf>,
     /// What to vary, and its values; can be repeated. The faults are crashes=0..30 and partitions=0..30 (per minute),
-    /// loss=0%..30% and delay=0ms,20ms,200ms. Settings are written as nodes=3,5,7, params.heartbeat=10ms..50ms/10ms or
-    /// run_for=1s..64s*2. An application also has its variables, such as RETRIES=0..3, and conditions of a service or a
+    /// loss=0%..30% and delay=0ms,20ms,200ms. The times are interval=50ms..500ms (between heartbeats),
+    /// timeout=100ms..1s and repair=1s,5s (after a crash). Other settings are written as nodes=3,5,7,
+    /// protocol=raft,2pc, disk.sync=1ms..5ms/1ms or run_for=1s..64s*2. An application also has its variables, such as RETRIES=0..3, and conditions of a service or a
     /// link, such as db.latency=0ms,50ms or api:db.loss=0%,5%: latency, loss, outage, kill_every and errors
     #[arg(long, value_name = "NAME=VALUES", value_parser = Axis::parse)]
     vary: Vec<Axis>,
@@ -67,7 +74,8 @@ pub(crate) struct Args {
     /// latency.p99=5% or recovery.p50=10ms; checked after 50, 100, 200, 400, … seeds
     #[arg(long, alias = "until", value_name = "METRIC=WIDTH")]
     precision: Option<PrecisionTarget>,
-    /// Measure only these metrics, such as availability,latency.p99, and show them first; can be repeated
+    /// Draw these metrics, such as availability,latency.p99, and measure no others; can be repeated (see `guide
+    /// measures`)
     #[arg(long = "metric", visible_alias = "metrics", value_name = "NAMES", value_delimiter = ',')]
     metrics: Vec<String>,
     /// Inject this bug
@@ -76,9 +84,12 @@ pub(crate) struct Args {
     #[command(flatten)]
     suite: SuiteArgs,
     /// Directory for the results [default: reports/NAME, where NAME is the name of the input file, or "sweep"; with
-    /// faults such as crashes, the varied names follow, as in reports/raft-crashes]
+    /// faults or times such as crashes, the varied names follow, as in reports/raft-crashes]
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
+    /// Open the HTML report in the browser
+    #[arg(long)]
+    open: bool,
     /// Number of parallel runs [default: number of cores]
     #[arg(long, value_name = "N")]
     jobs: Option<NonZeroUsize>,
@@ -122,22 +133,26 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     args.check_conditions(&header, cells, runners)?;
     args.check_names(&header, runners, before.as_ref(), &tolerance)?;
     note_given_up(&header.design, cells, runners, console);
-    let (mut journal, found) = Journal::open(&folder, &header, args.force).map_err(sweep_files::journal_error)?;
+    let starts_again =
+        !args.force && header.design.application.is_none() && was_begun_with_other_metrics(&folder, &header);
+    if starts_again {
+        let why = format!("{EARLIER_METRICS}, and one chart must not mix both kinds");
+        console.print_note(&format!("{}: the same runs are measured again from the start: {why}", folder.display()));
+    }
+    let (mut journal, found) =
+        Journal::open(&folder, &header, args.force || starts_again).map_err(sweep_files::journal_error)?;
     let sweep = PreparedSweep { args, header, cells, files: &files };
-    let (results, is_stale) = match found {
+    let (mut results, is_stale) = match found {
         ExistingResults::Whole(found) => sweep.reuse_results(*found, console)?,
         ExistingResults::Part(finished) => (sweep.run(&mut journal, finished, console)?, false),
     };
-    let charts = files.write(&results)?;
+    files.save(&results)?;
+    // Stored results may have all metrics, although this command draws only some.
+    results.header.design.metrics.clone_from(&sweep.header.design.metrics);
+    let charts = files.draw(&results)?;
     journal.finish().map_err(|error| CliError::unwritable(&folder, &error))?;
-    if console.is_json() && charts.iter().any(|chart| chart.svg.is_none()) {
-        console.print_note(&ChartError::NotBuilt.to_string());
-    }
-    for name in results.without_value().into_iter().filter(|_| console.is_json()) {
-        console.print_note(&format!("{name} was requested, but has no value in any cell"));
-    }
-    for note in application::notes(&results).iter().filter(|_| console.is_json()) {
-        console.print_note(note);
+    if console.is_json() {
+        print_notes(&results, &charts, console);
     }
     console.print(&text::text_for(
         &results,
@@ -146,6 +161,9 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         console.format(),
         crate::terminal::shell::command,
     ));
+    if args.open {
+        browser::open(&folder.join("index.html"), console);
+    }
     let comparison = before.map(|before| compare_with_baseline(&results, &before, &tolerance, console)).transpose()?;
     if let Some(comparison) = &comparison {
         console.print(&text::comparison(&results, comparison, console.format()));
@@ -160,6 +178,17 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         console.print_json(&text::document(&results, &charts, comparison.as_ref(), exit.code()));
     }
     Ok(exit)
+}
+
+/// Prints what the text report would say beside the figures.
+fn print_notes(results: &Results, charts: &[RenderedChart], console: &Console) {
+    if charts.iter().any(|chart| chart.svg.is_none()) {
+        console.print_note(&ChartError::NotBuilt.to_string());
+    }
+    for name in results.without_value() {
+        console.print_note(&format!("{name} was requested, but has no value in any cell"));
+    }
+    application::notes(results).iter().for_each(|note| console.print_note(note));
 }
 
 /// A checked sweep that is ready to run.
@@ -204,14 +233,18 @@ impl PreparedSweep<'_> {
         console.print_note(&format!("{folder}: this sweep is already complete; only its charts are drawn again"));
         let program = self.header.other_program(&found.header);
         if let Some(program) = &program {
-            console.print_note(&format!("{folder}: {program} measured it; use --force to measure it again"));
+            let is_corrected = self.header.corrects(&found.header) && found.header.design.application.is_none();
+            let why = if is_corrected { format!(", and {EARLIER_METRICS}") } else { String::new() };
+            console.print_note(&format!("{folder}: {program} measured it{why}; use --force to measure it again"));
         }
         if let Some(cell) = changed {
             console.print_note(&self.to_cli_error(SweepError::Differs(cell)).message);
         }
         let is_stale = changed.is_some() && (program.is_none() || self.args.baseline.is_some());
-        let Header { version, revision, .. } = found.header;
-        Ok((Results { header: Header { version, revision, ..self.header.clone() }, ..found }, is_stale))
+        let Header { version, revision, metrics_edition, design, .. } = found.header;
+        let design = Design { metrics: design.metrics, ..self.header.design.clone() };
+        let header = Header { version, revision, metrics_edition, design, ..self.header.clone() };
+        Ok((Results { header, ..found }, is_stale))
     }
 
     fn verify_cells(&self, cells: &[&Cell]) -> Result<(), CliError> {
@@ -288,6 +321,11 @@ fn compare_with_baseline(
 ) -> Result<Comparison, CliError> {
     for metric in baseline::measured_otherwise(results, before) {
         console.print_note(&format!("--baseline: {metric} was measured differently; affected values are not compared"));
+    }
+    let corrected = baseline::corrected_metrics(results, before);
+    if !corrected.is_empty() {
+        let (names, renew) = (corrected.join(", "), baseline::HOW_TO_RENEW);
+        console.print_note(&format!("--baseline: not compared, because {EARLIER_METRICS}: {names}; {renew}"));
     }
     baseline::compare(results, before, tolerance).map_err(|why| CliError::input(format!("--baseline: {why}")))
 }
@@ -375,15 +413,20 @@ impl Args {
 
     fn is_finished(&self, header: &Header) -> bool {
         let saved = Results::load(&self.folder(&header.design).join(CELLS));
-        !self.force && saved.is_ok_and(|saved| header.other_sweep(&saved.header).is_none())
+        !self.force && saved.is_ok_and(|saved| saved.covers(header).is_ok())
     }
 
     /// Users try one fault after another, so each such sweep gets a directory of its own.
     fn folder(&self, design: &Design) -> PathBuf {
-        let stem = self.file.as_deref().and_then(Path::file_stem).map(|stem| stem.to_string_lossy().into_owned());
-        let mut words = vec![stem.unwrap_or_else(|| "sweep".to_owned())];
+        let files = self.first_file();
+        let stems = files.iter().chain(&self.others).filter_map(|file| file.file_stem());
+        let mut words: Vec<String> = stems.map(|stem| stem.to_string_lossy().into_owned()).collect();
+        if words.is_empty() {
+            words.push("sweep".to_owned());
+        }
         let names = self.vary.iter().map(|axis| &axis.name).chain(self.settings.set.iter().map(|it| &it.name));
-        if names.into_iter().any(|name| design.plain_fault(name).is_some()) {
+        let is_short = |name: &str| design.application.is_none() && SHORT_NAMES.contains(&name);
+        if !self.others.is_empty() || names.into_iter().any(|it| design.plain_fault(it).is_some() || is_short(it)) {
             words.extend(self.vary.iter().map(|it| it.name.replace(|c: char| !c.is_ascii_alphanumeric(), "_")));
         }
         self.out.clone().unwrap_or_else(|| Path::new("reports").join(words.join("-")))

@@ -1,19 +1,24 @@
 //! `--set`: changes settings of a scenario for one command.
 
+use std::path::Path;
+
 use serde_json::Value;
 
-use crate::settings::{self, KnownPaths, PlainFault};
+use crate::settings::{self, Changes, Crashes, KnownPaths, PlainFault};
 use crate::terminal::shell::quote;
 use seedstorm_application::settings::FaultLevel;
+use seedstorm_application::spec::PROTOCOL;
 use seedstorm_base::json;
 use seedstorm_campaign::application_grid::has_implicit_level;
-use seedstorm_campaign::runner::Runner;
+use seedstorm_campaign::runner::{Runner, runner_for};
+use seedstorm_campaign::shipped;
 use seedstorm_kernel::scenario::{Document, ScenarioError};
 
 #[derive(Debug, Default, clap::Args)]
 pub(crate) struct SetArgs {
-    /// Change a setting, such as nodes=3 or params.heartbeat=20ms, or one of the faults crashes=10 and partitions=10
-    /// (per minute), loss=5% and delay=20ms; 0 turns a fault off; can be repeated
+    /// Change a setting, such as nodes=3 or params.pre_vote=false, one of the times interval=50ms (between heartbeats),
+    /// timeout=300ms and repair=2s (after a crash), or one of the faults crashes=10 and partitions=10 (per minute),
+    /// loss=5% and delay=20ms; 0 turns a fault off; can be repeated
     #[arg(long, value_name = "NAME=VALUE", value_parser = Assignment::parse)]
     pub(crate) set: Vec<Assignment>,
 }
@@ -61,8 +66,7 @@ impl SetArgs {
                 .iter()
                 .try_for_each(|it| it.check(scenario, name))
                 .map_err(|why| refusal(&format!("{name}: {why}")))?;
-            if let Some(other) = self.set[..n].iter().find(|it| settings::path_of(&it.name) == settings::path_of(name))
-            {
+            if let Some(other) = self.set[..n].iter().find(|it| settings::are_same(scenario, &it.name, name)) {
                 return Err(refusal(&format!("{name}: --set {} changes the same setting; remove one", other.text)));
             }
         }
@@ -71,10 +75,14 @@ impl SetArgs {
 
     /// Changes a scenario. Returns notes about its new faults.
     pub(crate) fn apply(&self, document: &mut Document, runners: &[&dyn Runner]) -> Result<Vec<String>, ScenarioError> {
-        let scenario = document.value_mut();
-        self.check(scenario, runners)?;
+        if self.set.is_empty() {
+            return Ok(Vec::new());
+        }
+        self.check(document.value(), runners)?;
         let changes: Vec<(&String, &Value)> = self.set.iter().map(|it| (&it.name, &it.value)).collect();
-        let mut notes = settings::apply(scenario, &changes).map_err(|why| refusal(&why))?;
+        let mut notes = self.resolve_conflicts(document, &changes, runners)?;
+        let scenario = document.value_mut();
+        notes.extend(settings::apply(scenario, &changes, Crashes::OneAtATime).map_err(|why| refusal(&why))?);
         settings::exempt_from_swarm(scenario, &changes);
         notes.extend(changes.iter().filter_map(|(name, value)| settings::too_rare(scenario, name, value)));
         if has_implicit_level(scenario) && self.set.iter().any(|it| PlainFault::named(&it.name).is_some()) {
@@ -82,5 +90,31 @@ impl SetArgs {
             notes.push("the faults of --set replace the application's default faults".to_owned());
         }
         Ok(notes)
+    }
+
+    /// Lets what seedstorm has chosen in a scenario give way to these settings, and says what has. If they contradict
+    /// the scenario all the same, the error names them beside the scenario's setting.
+    fn resolve_conflicts(
+        &self,
+        document: &mut Document,
+        changes: &Changes<'_>,
+        runners: &[&dyn Runner],
+    ) -> Result<Vec<String>, ScenarioError> {
+        // The trial run of an application checks its settings. A file's own mistake is reported without these.
+        if document.protocol() == Some(PROTOCOL) || runner_for(runners, document).is_err() {
+            return Ok(Vec::new());
+        }
+        let (stated, options) = (document.clone(), self.suffix());
+        let check = |scenario: &Value| {
+            let mut changed = stated.clone();
+            changed.value_mut().clone_from(scenario);
+            settings::apply(changed.value_mut(), changes, Crashes::OneAtATime).map_err(|why| refusal(&why))?;
+            let with_options =
+                |error: ScenarioError| ScenarioError { message: format!("with{options}: {}", error.message), ..error };
+            runner_for(runners, &changed).map(drop).map_err(with_options)
+        };
+        let is_built_in = stated.file().is_some_and(|file| shipped::scenario(Path::new(file)).is_some());
+        let notes = settings::give_way(document.value_mut(), is_built_in, changes, &check);
+        check(document.value()).map(|()| notes)
     }
 }

@@ -45,6 +45,11 @@ impl SweepFiles<'_> {
     /// Writes all files. Returns the charts, for the text report.
     pub(crate) fn write(&self, results: &Results) -> Result<Vec<RenderedChart>, CliError> {
         self.save(results)?;
+        self.draw(results)
+    }
+
+    /// Writes all files but the cells, and returns the charts.
+    pub(crate) fn draw(&self, results: &Results) -> Result<Vec<RenderedChart>, CliError> {
         let csv = results.csv().map_err(|error| CliError::input(format!("cells.csv: {error}")))?;
         self.write_file("cells.csv", &csv)?;
         for cell in results.cells.iter().filter(|cell| !cell.failing_seeds.is_empty()) {

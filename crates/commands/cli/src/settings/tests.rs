@@ -8,7 +8,11 @@ use seedstorm_model::fault::FaultKind;
 fn changed(mut scenario: Value, changes: &[(&str, &str)]) -> Result<(Value, Vec<String>), String> {
     let changes: Vec<(String, Value)> =
         changes.iter().map(|(name, value)| ((*name).to_owned(), parse_value(value).unwrap())).collect();
-    let notes = apply(&mut scenario, &changes.iter().map(|(name, value)| (name, value)).collect::<Vec<_>>())?;
+    let notes = apply(
+        &mut scenario,
+        &changes.iter().map(|(name, value)| (name, value)).collect::<Vec<_>>(),
+        Crashes::OneAtATime,
+    )?;
     Ok((scenario, notes))
 }
 

@@ -34,8 +34,3 @@ fn quoted(text: &str) -> String {
     };
     text.split_inclusive(MARKS).map(quote).collect()
 }
-
-/// Returns a value as people write it: a text without its quotes.
-pub(crate) fn text_of(value: &Value) -> String {
-    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
-}

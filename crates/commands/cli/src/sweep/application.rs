@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::axis::{self, Axis};
 use super::design::Design;
-use crate::settings::PlainFault;
+use crate::settings::{PlainFault, REPAIR};
 use seedstorm_base::rng::Seed;
 use seedstorm_campaign::application_grid::{
     ApplicationGrid, Point, condition, dependencies, is_variable, known_variables, spelled,
@@ -34,7 +34,9 @@ impl Design {
         let like_faults: Vec<(&str, PlainFault)> =
             paths.filter_map(|it| Some((it, PlainFault::meant_by(it)?))).collect();
         let first: Vec<&Point> = self.vary.iter().map(|axis| &axis.points[0].set).collect();
-        let variables = if like_faults.is_empty() { BTreeSet::new() } else { known_variables(&first, load)? };
+        let has_repair = self.vary.iter().flat_map(Axis::paths).any(|path| path == REPAIR);
+        let variables =
+            if like_faults.is_empty() && !has_repair { BTreeSet::new() } else { known_variables(&first, load)? };
         // Variables are usually written in capitals.
         let is_misspelt = |(name, fault): &&(&str, PlainFault)| {
             *name != fault.name() && *name == name.to_lowercase() && !variables.contains(*name)
@@ -47,7 +49,7 @@ impl Design {
         self.name_faults(&variables)?;
         let own = |point: &axis::Point| {
             let mut own = point.set.clone();
-            own.retain(|path, _| PlainFault::named(path).is_none() || variables.contains(path));
+            own.retain(|path, _| PlainFault::named(path).is_none() && path != REPAIR || variables.contains(path));
             own
         };
         let points: Vec<Vec<Point>> = self.vary.iter().map(|axis| axis.points.iter().map(own).collect()).collect();

@@ -280,7 +280,7 @@ fn range(low: &str, rest: &str, fault: Option<PlainFault>) -> Result<Vec<Value>,
         (_, Some((high, factor))) => (high.trim(), Some((true, factor.trim()))),
         (None, None) => (rest, None),
     };
-    let low = if low == "0" && fault == Some(PlainFault::Delay) { "0ms" } else { low };
+    let low = if low == "0" && high.parse::<u64>().is_err() && Kind::Time.read(high).is_some() { "0ms" } else { low };
     let kinds = [Kind::Whole, Kind::Time, Kind::Odds];
     let fits = |kind: &Kind| kind.read(low).is_some() && kind.read(high).is_some();
     let Some(kind) = kinds.into_iter().find(fits) else {
@@ -303,14 +303,8 @@ fn range(low: &str, rest: &str, fault: Option<PlainFault>) -> Result<Vec<Value>,
             let expected = "the step must be of the same kind as the ends, and not zero";
             Stride::Step(step.ok_or_else(|| format!("{low}..{high}: {expected}"))?)
         }
-        None if fault.is_some() => return Ok(spread(from, to).into_iter().map(|at| kind.write(at)).collect()),
-        None if kind == Kind::Whole => Stride::Step(1),
-        None => {
-            return Err(format!(
-                "{low}..{high}: the step is missing; give one, such as {low}..{high}/{}",
-                kind.example()
-            ));
-        }
+        None if kind == Kind::Whole && fault.is_none() => Stride::Step(1),
+        None => return Ok(spread(from, to).into_iter().map(|at| kind.write(at)).collect()),
     };
     walk(from, to, stride).map(|values| values.into_iter().map(|at| kind.write(at)).collect())
 }
@@ -380,14 +374,6 @@ impl Kind {
             Self::Odds => Ratio::new(at, ODDS_UNIT).unwrap_or(Ratio::ALWAYS).to_string().into(),
         }
     }
-
-    fn example(self) -> &'static str {
-        match self {
-            Self::Whole => "1",
-            Self::Time => "10ms",
-            Self::Odds => "2%",
-        }
-    }
 }
 
 #[cfg(test)]
@@ -402,6 +388,8 @@ mod tests {
     fn ranges_and_lists_are_parsed() {
         assert_eq!(labels("network.loss=0%..10%/2.5%"), ["0%", "2.5%", "5%", "7.5%", "10%"]);
         assert_eq!(labels("nodes=3,5,7"), ["3", "5", "7"]);
+        assert_eq!(labels("network.loss=0%..20%"), ["0%", "4%", "8%", "12%", "16%", "20%"]);
+        assert_eq!(labels("repair=0..3s"), ["0s", "500ms", "1s", "1.5s", "2s", "2.5s", "3s"]);
         assert_eq!(labels("nodes = 3..5"), ["3", "4", "5"]);
         assert_eq!(labels("disk.sync=1ms..9ms*2"), ["1ms", "2ms", "4ms", "8ms"]);
         assert_eq!(labels("a=[\"1ms\", \"2ms\"],{\"uniform\": [1, 2]}"), ["[\"1ms\",\"2ms\"]", "{\"uniform\":[1,2]}"]);
@@ -453,7 +441,6 @@ mod tests {
         );
         assert!(refused("network.loss=").contains("no values at all"));
         assert!(refused("network.loss").contains("expected a setting and its values"));
-        assert!(refused("network.loss=0%..20%").contains("give one, such as 0%..20%/2%"));
         assert!(refused("network.loss=0%..20%/0%").contains("not zero"));
         assert!(refused("network.loss=0%..20%/2ms").contains("same kind"));
         assert!(refused("nodes=1..5*1").contains("above 1"));

@@ -9,9 +9,10 @@ use super::cell::{Cell, Figure};
 use super::design::Design;
 use super::precision::Width;
 use super::results::Results;
-use super::sample::{FORCED_WRITES, Metric, Unit, metric_of};
+use super::sample::{ENDING_WITH_FAULTS, FORCED_WRITES, Metric, RECOVERY, Unit, metric_of};
 use super::wire::{Part, describes_load};
 use seedstorm_campaign::campaign::stats::normal_quantile;
+use seedstorm_model::orchestrator::REPORTED;
 
 /// How much worse figures may get.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -59,6 +60,8 @@ pub struct Comparison {
     pub compared: u64,
     /// Number of figures that could not be compared, because there were too few values to bound one of them.
     pub open: u64,
+    /// Number of figures that were not compared, because their definition was corrected after the baseline was made.
+    pub corrected: u64,
     /// The figures that got worse, the worst first.
     pub worse: Vec<Regression>,
 }
@@ -85,11 +88,15 @@ pub const HOW_TO_RENEW: &str =
 pub fn check(now: &Design, before: &Results) -> Result<(), StaleBaseline> {
     let before = &before.header.design;
     let outdated = |why: &str| Err(StaleBaseline(format!("it is outdated: {why}; {HOW_TO_RENEW}")));
-    if now.scenario != before.scenario && (now.application.is_none() || before.application.is_none()) {
+    let is_same = now.scenario == before.scenario && now.scenarios == before.scenarios;
+    if !is_same && (now.application.is_none() || before.application.is_none()) {
         return outdated("the scenario has changed since it was made");
     }
     if now.vary != before.vary || now.is_one_at_a_time() != before.is_one_at_a_time() {
         return outdated("its grid differs");
+    }
+    if now.independent_crashes != before.independent_crashes {
+        return outdated("its crashes come one at a time");
     }
     Ok(())
 }
@@ -109,7 +116,7 @@ struct Pair<'a> {
 
 fn pairs<'a>(now: &'a Results, before: &'a Results, names: &'a [String]) -> Vec<Pair<'a>> {
     let (changed, is_application) = (measured_otherwise(now, before), now.header.design.application.is_some());
-    let mut pairs = Vec::new();
+    let (corrected, mut pairs) = (corrected_metrics(now, before), Vec::new());
     for old in &before.cells {
         let Some(cell) = now.cell(old.cell) else { continue };
         for (part, name, was) in old.all_figures(names) {
@@ -122,6 +129,7 @@ fn pairs<'a>(now: &'a Results, before: &'a Results, names: &'a [String]) -> Vec<
                     || is.is_none() && may_be_missing);
             // Earlier versions gave programs a zero here.
             let is_skipped = is_skipped || name == FORCED_WRITES && is.is_none() && was.value == 0.0;
+            let is_skipped = is_skipped || corrected.contains(&metric_of(name));
             if let Some(metric) = before.metric(name).filter(|_| !is_skipped && is_comparable(name, cell, &changed)) {
                 pairs.push(Pair { cell, part, name, metric, is, was });
             }
@@ -141,11 +149,17 @@ pub fn compare(now: &Results, before: &Results, tolerance: &Tolerance) -> Result
     check(&now.header.design, before)?;
     let (names, is_application) = (before.figures(), now.header.design.application.is_some());
     let pairs = pairs(now, before, &names);
+    let corrections = corrected_metrics(now, before);
+    let figures = before.cells.iter().flat_map(|cell| cell.figures.keys());
+    let corrected = figures.filter(|name| corrections.contains(&metric_of(name))).count() as u64;
+    if pairs.is_empty() && corrected > 0 {
+        return Ok(Comparison { corrected, ..Comparison::default() });
+    }
     if pairs.is_empty() {
         return Err(StaleBaseline("it has no metric in common with these results".to_owned()));
     }
     let widened = normal_quantile(1.0 - 0.05 / pairs.len() as f64) / normal_quantile(0.975);
-    let mut found = Comparison { compared: pairs.len() as u64, ..Comparison::default() };
+    let mut found = Comparison { compared: pairs.len() as u64, corrected, ..Comparison::default() };
     for Pair { cell, part, name, metric, is, was } in pairs {
         let worse = |is: Option<f64>, allowed: f64| Regression {
             cell: cell.cell,
@@ -192,6 +206,21 @@ pub fn compare(now: &Results, before: &Results, tolerance: &Tolerance) -> Result
     };
     found.worse.sort_by(|a, b| by(b).total_cmp(&by(a)));
     Ok(found)
+}
+
+/// The metrics of these results that included the start-up or the liveness phase, if they are from before that was
+/// corrected. The metrics from the traffic of an application have not changed.
+pub(crate) fn corrected_metrics<'a>(now: &Results, before: &'a Results) -> Vec<&'a str> {
+    const COSTS: [&str; 2] = ["messages_per_operation", FORCED_WRITES];
+    const OTHERS: [&str; 6] = ["latency", "leader_changes", "mistakes", "query_accuracy", RECOVERY, "service_time"];
+    let has_traffic = before.header.design.application.is_some();
+    let is_corrected = |name: &&str| {
+        COSTS.contains(name) || !has_traffic && (OTHERS.contains(name) || ENDING_WITH_FAULTS.contains(name))
+    };
+    let figures = before.figures();
+    let has_value = |name: &&str| figures.iter().any(|figure| metric_of(figure) == *name);
+    let names = before.metrics.iter().filter(|metric| metric.about != REPORTED).map(|metric| metric.name.as_str());
+    names.filter(|_| now.header.corrects(&before.header)).filter(is_corrected).filter(has_value).collect()
 }
 
 /// The metrics of a baseline that its version measured otherwise: it left something out, or counted too much.
@@ -300,7 +329,7 @@ mod tests {
         assert!(is_worse(application, "recovery.p50", was, never));
         assert!(!is_worse(application, "recovery.p50", was, Figure { value: 1.0, ..never }));
         let [now, before] = [unbounded, was].map(|it| application(&[("recovery.p50", it)]));
-        let undecided = Comparison { compared: 1, open: 1, worse: Vec::new() };
+        let undecided = Comparison { compared: 1, open: 1, ..Comparison::default() };
         assert_eq!(compare(&now, &before, &Tolerance::default()), Ok(undecided));
     }
 

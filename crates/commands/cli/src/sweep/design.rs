@@ -1,17 +1,17 @@
 //! The design of a sweep: a scenario, the settings that vary, the number of seeds, the metrics and the charts.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
-use super::axis::Axis;
+use super::axis::{Axis, Point};
 use super::calm;
 use super::chart_spec::{ChartSpec, Kind};
 use super::precision::PrecisionTarget;
-use super::sample::{VIOLATIONS, Wanted};
-use crate::settings::{self, KnownPaths};
+use super::sample::{VIOLATIONS, Wanted, metric_of};
+use crate::settings::{self, Changes, Crashes, KnownPaths, REPAIR};
 use seedstorm_application::spec::PROTOCOL;
 use seedstorm_base::json;
 use seedstorm_campaign::application_grid::{ApplicationGrid, is_application, is_own_path};
@@ -31,6 +31,13 @@ pub struct Design {
     pub about: String,
     /// The scenario, before any setting varies.
     pub scenario: Value,
+    /// The scenarios that take its place in the cells of other protocols, by protocol.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub scenarios: BTreeMap<String, Value>,
+    /// Whether the crashes that the axes cause come at random times and independently for each node. In the sweeps of
+    /// version 0.6, they come one at a time.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub independent_crashes: bool,
     /// The axes of the grid.
     pub vary: Vec<Axis>,
     /// The seeds of every cell: the first one, and the one after the last. All cells share them, so that curves differ
@@ -118,7 +125,11 @@ impl Design {
         } else {
             Self::from_scenario(document.value())
         };
-        design.overridden(overrides)
+        let mut design = design.overridden(overrides)?;
+        if shipped::protocol(path).is_some() {
+            design.add_calm_scenarios()?;
+        }
+        Ok(design)
     }
 
     /// Applies the settings from the command line.
@@ -151,6 +162,7 @@ impl Design {
             fields.insert("bug".to_owned(), bug.into());
         }
         design.exempt_from_swarm();
+        design.independent_crashes = design.has_crashes_to_spread();
         // The variables of an application are known only when its traffic is measured.
         if !is_application(&design.scenario) {
             design.name_faults(&BTreeSet::new())?;
@@ -162,6 +174,8 @@ impl Design {
         Self {
             about: String::new(),
             scenario: scenario.clone(),
+            scenarios: BTreeMap::new(),
+            independent_crashes: false,
             vary: Vec::new(),
             seeds: [0, if is_application(scenario) { APPLICATION_SEEDS } else { SEEDS }],
             application: None,
@@ -208,7 +222,7 @@ impl Design {
         let (of_application, settings): (Vec<_>, Vec<_>) = all.into_iter().partition(|(path, _)| self.is_own(path));
         let mut scenario = match &self.application {
             Some(grid) => grid.scenario(&self.scenario, &of_application),
-            None => self.scenario.clone(),
+            None => self.base(&settings).clone(),
         };
         let (named, settings): (Vec<_>, Vec<_>) =
             settings.into_iter().partition(|(path, _)| path.starts_with(VARIABLE_PREFIX));
@@ -216,13 +230,43 @@ impl Design {
         let mut values: Vec<Value> = settings.iter().map(|&(_, value)| value.clone()).collect();
         values.iter_mut().chain([&mut scenario]).for_each(|value| substitute_variables(value, &named));
         let settings: Vec<(&String, &Value)> = settings.iter().map(|&(path, _)| path).zip(&values).collect();
-        let notes = settings::apply(&mut scenario, &settings);
+        let crashes = if self.independent_crashes { Crashes::Independent } else { Crashes::AlwaysOneAtATime };
+        let notes = settings::apply(&mut scenario, &settings, crashes);
         Ok((scenario, notes.map_err(|why| ScenarioError::new("", why))?))
+    }
+
+    /// Returns the scenario that these settings start from.
+    fn base(&self, settings: &Changes<'_>) -> &Value {
+        let protocol = settings.iter().find(|(path, _)| *path == "protocol").and_then(|(_, name)| name.as_str());
+        protocol.and_then(|name| self.scenarios.get(shipped::protocol_name(name))).unwrap_or(&self.scenario)
+    }
+
+    /// Lets what seedstorm has chosen in the scenarios give way to the axes, and says what has.
+    pub(crate) fn resolve_conflicts(&mut self, is_built_in: bool, runners: &[&dyn Runner]) -> Vec<String> {
+        let stated = self.clone();
+        let changes: Vec<(&String, &Value)> =
+            stated.vary.iter().flat_map(|axis| &axis.points).flat_map(|point| &point.set).collect();
+        let mut notes = Vec::new();
+        for scenario in self.scenarios.values_mut().chain([&mut self.scenario]) {
+            // Each scenario is checked in a grid of its own, which has only the cells that start from it.
+            let mut vary = stated.vary.clone();
+            let is_own = |point: &Point| stated.base(&point.set.iter().collect::<Vec<_>>()) == scenario;
+            for axis in vary.iter_mut().filter(|axis| axis.paths().any(|path| path == "protocol")) {
+                axis.points.retain(is_own);
+            }
+            let check = |scenario: &Value| {
+                let (scenario, scenarios, vary) = (scenario.clone(), BTreeMap::new(), vary.clone());
+                Self { scenario, scenarios, vary, ..stated.clone() }.check_cells(runners)
+            };
+            notes.extend(settings::give_way(scenario, is_built_in, &changes, &check));
+        }
+        notes
     }
 
     /// Returns whether a path is a condition or a variable of the application.
     fn is_own(&self, path: &str) -> bool {
-        self.application.is_some() && is_own_path(path) && self.plain_fault(path).is_none()
+        let is_repair = path == REPAIR && self.application.as_ref().is_some_and(|grid| !grid.has_variable(path));
+        self.application.is_some() && is_own_path(path) && self.plain_fault(path).is_none() && !is_repair
     }
 
     /// Writes the numbers of an axis over a probability, as in `network.loss=0,0.1`, in the form that scenarios take.
@@ -247,8 +291,9 @@ impl Design {
     pub fn differs(&self, other: &Self) -> Option<&'static str> {
         let curves = |design: &Self| design.curves();
         [
-            (self.scenario != other.scenario, "the scenario"),
+            (self.scenario != other.scenario || self.scenarios != other.scenarios, "the scenario"),
             (self.vary != other.vary, "the grid"),
+            (self.independent_crashes != other.independent_crashes, "the schedule of crashes"),
             (self.application != other.application, "the application"),
             (self.seeds != other.seeds, "the range of seeds"),
             (self.precision != other.precision, "the precision target"),
@@ -273,15 +318,26 @@ impl Design {
         Wanted { metrics: &self.metrics, course: self.charts.iter().any(|chart| chart.kind == Kind::Course) }
     }
 
+    /// Returns whether the list of metrics, a chart or the precision target names a metric.
+    pub(crate) fn names_metric(&self, metric: &str) -> bool {
+        let drawn = self.charts.iter().flat_map(|chart| std::iter::once(&chart.figure).chain(&chart.x));
+        let target = self.precision.iter().map(|target| &target.metric);
+        self.metrics.iter().chain(drawn).chain(target).any(|name| metric_of(name) == metric)
+    }
+
     /// Checks everything that can be checked before the first run: every varied setting must exist, and the scenarios
     /// of the grid must be valid. In a large grid only the scenarios along its edges are checked.
     ///
     /// # Errors
     /// The first problem that is found.
     pub fn check(&self, runners: &[&dyn Runner]) -> Result<(), ScenarioError> {
-        const MANY: usize = 1_000;
         self.check_paths(runners)?;
         self.check_charts().map_err(|why| ScenarioError::new("", why))?;
+        self.check_cells(runners)
+    }
+
+    fn check_cells(&self, runners: &[&dyn Runner]) -> Result<(), ScenarioError> {
+        const MANY: usize = 1_000;
         let cells = self.cells().unwrap_or(usize::MAX);
         if cells <= MANY {
             return (0..cells).try_for_each(|cell| self.check_cell(runners, self.coordinates(cell)));
@@ -364,7 +420,8 @@ impl Design {
                 let contains =
                     |whole: &str, part: &str, name: &str| is_part_of(part, whole) && (name == part || whole == part);
                 let overlaps = |&&(other, its_name): &&(&str, &str)| {
-                    contains(other, path, name) || contains(path, other, its_name)
+                    let is_same = self.application.is_none() && settings::are_same(&self.scenario, name, its_name);
+                    is_same || contains(other, path, name) || contains(path, other, its_name)
                 };
                 if let Some((_, other)) = taken.iter().find(overlaps) {
                     return Err(refuse(format!("another axis already changes {other}")));

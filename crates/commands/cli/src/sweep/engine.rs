@@ -15,7 +15,7 @@ use super::design::Design;
 use super::journal::{FinishedCell, Journal, Line, append};
 use super::precision::next_check;
 use super::results::merge_metrics;
-use super::sample::{FORCED_WRITES, Metric, Observation, Sample, Wanted};
+use super::sample::{FORCED_WRITES, Metric, Observation, RECOVERY, Sample, Wanted};
 use seedstorm_base::rng::{Digest, Seed};
 use seedstorm_campaign::campaign::Job;
 use seedstorm_campaign::parallel::parallel;
@@ -222,7 +222,7 @@ impl<'a> Shared<'a> {
     fn work(&self) {
         let _guard = Guard(self);
         while let Some((cell, job, seed)) = self.next_run() {
-            let done = measure_run(&job, seed, self.sweep.design.wanted(), self.stop);
+            let done = self.measure(&job, seed);
             let mut scheduler = self.scheduler();
             let saved = match done {
                 Ok(Some((sample, metrics))) => self.save_run(&mut scheduler, cell, sample, metrics),
@@ -234,6 +234,19 @@ impl<'a> Shared<'a> {
             }
             self.work_changed.notify_all();
         }
+    }
+
+    /// Measures a run. The liveness phase of a state machine cuts off nodes and adds operations of its own, so its
+    /// length says little about the swept faults, and is kept only on request.
+    fn measure(&self, job: &Job<'_>, seed: u64) -> Result<Option<(Sample, Vec<Metric>)>, ScenarioError> {
+        let design = self.sweep.design;
+        let mut measured = measure_run(job, seed, design.wanted(), self.stop)?;
+        let keeps_recovery = job.runner.capabilities().has_opaque_nodes || design.names_metric(RECOVERY);
+        if let Some((sample, metrics)) = measured.as_mut().filter(|_| !keeps_recovery) {
+            sample.seen.remove(RECOVERY);
+            metrics.retain(|metric| metric.name != RECOVERY);
+        }
+        Ok(measured)
     }
 
     fn scheduler(&self) -> MutexGuard<'_, Scheduler<'a>> {
@@ -283,7 +296,7 @@ impl<'a> Shared<'a> {
             }
         }
         if let Some(first) = samples.values().next() {
-            let again = measure_run(&job, first.seed, design.wanted(), self.stop).map_err(SweepError::Scenario)?;
+            let again = self.measure(&job, first.seed).map_err(SweepError::Scenario)?;
             let Some((sample, _)) = again else { return Err(SweepError::Interrupted) };
             if sample != *first {
                 return Err(SweepError::Differs(cell));

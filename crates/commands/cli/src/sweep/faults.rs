@@ -35,7 +35,16 @@ impl Design {
             }
         }
         self.exempt_from_swarm();
+        self.independent_crashes = self.has_crashes_to_spread();
         self.name_faults(&BTreeSet::new())
+    }
+
+    /// Returns whether [`independent_crashes`](Self::independent_crashes) can matter: an axis changes crashes, or the
+    /// scenario has a rate of them.
+    pub(super) fn has_crashes_to_spread(&self) -> bool {
+        let is_of_crashes = |name| settings::fault_kind(settings::path_of(name)) == Some(PlainFault::Crashes.kind());
+        let has_rate = !self.scenario["faults"][PlainFault::Crashes.name()].is_null();
+        has_rate || self.vary.iter().flat_map(Axis::paths).any(is_of_crashes)
     }
 
     /// Makes each cell run what its label says.

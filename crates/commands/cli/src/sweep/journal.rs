@@ -178,6 +178,12 @@ pub(crate) fn stored_design(folder: &Path) -> Option<Design> {
     begun.or_else(|| Some(Results::load(&folder.join(CELLS)).ok()?.header)).map(|header| header.design)
 }
 
+/// Returns whether this sweep was begun in this directory by a version whose figures have been corrected since.
+pub(crate) fn was_begun_with_other_metrics(folder: &Path, header: &Header) -> bool {
+    let begun = load_header(&folder.join(PROGRESS_DIR).join("sweep.json")).ok().flatten();
+    begun.is_some_and(|begun| header.corrects(&begun) && header.other_sweep(&begun).is_none())
+}
+
 /// Returns the header of the sweep that was started there, if any.
 fn load_header(marker: &Path) -> Result<Option<Header>, JournalError> {
     let Ok(text) = fs::read_to_string(marker) else { return Ok(None) };
@@ -200,9 +206,9 @@ fn load_existing_results(folder: &Path, header: &Header) -> Result<Option<Result
         return Ok(None);
     }
     let results = Results::load(&path).map_err(|why| taken(folder, &format!("it contains something else ({why})")))?;
-    match header.other_sweep(&results.header) {
-        Some(what) => Err(taken(folder, &format!("it contains the results of another sweep: {what} differs"))),
-        None => Ok(Some(results)),
+    match results.covers(header) {
+        Err(what) => Err(taken(folder, &format!("it contains the results of another sweep: {what} differs"))),
+        Ok(()) => Ok(Some(results)),
     }
 }
 

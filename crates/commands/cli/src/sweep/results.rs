@@ -38,6 +38,9 @@ pub struct Header {
     /// The revision of its source, if known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revision: Option<String>,
+    /// The edition of the definitions of the metrics. Zero in the files of version 0.6 and earlier.
+    #[serde(default)]
+    pub metrics_edition: u32,
     /// The command that repeats the sweep.
     pub command: String,
     /// The shard, if these are not all cells.
@@ -47,6 +50,12 @@ pub struct Header {
     pub design: Design,
 }
 
+/// The edition of the metrics that this program measures. Edition 1 leaves out the start-up and the liveness phase.
+const METRICS_EDITION: u32 = 1;
+
+/// What the reader of results from before edition 1 should know.
+pub(crate) const EARLIER_METRICS: &str = "version 0.6 included the start-up and the liveness phase in some figures";
+
 impl Header {
     /// Creates the header for a sweep that this program runs.
     #[must_use]
@@ -55,6 +64,7 @@ impl Header {
             seedstorm: FORMAT,
             version: env!("CARGO_PKG_VERSION").to_owned(),
             revision: revision(),
+            metrics_edition: METRICS_EDITION,
             command,
             shard: shard.map(|shard| shard.to_string()),
             design,
@@ -70,8 +80,14 @@ impl Header {
     /// Returns the version and revision of the other header, if they are not those of this one.
     pub(crate) fn other_program(&self, other: &Self) -> Option<String> {
         let revision = other.revision.as_ref().map_or_else(String::new, |revision| format!(" at {revision}"));
-        let is_other = (&self.version, &self.revision) != (&other.version, &other.revision);
+        let is_other = (&self.version, &self.revision) != (&other.version, &other.revision)
+            || self.metrics_edition != other.metrics_edition;
         is_other.then(|| format!("seedstorm {}{revision}", other.version))
+    }
+
+    /// Returns whether the other header's figures have definitions that were corrected since.
+    pub(crate) fn corrects(&self, other: &Self) -> bool {
+        other.metrics_edition < self.metrics_edition
     }
 
     /// As [`differs`](Self::differs), whichever program measured the other sweep.
@@ -200,6 +216,18 @@ impl Results {
             }
         }
         parts
+    }
+
+    /// Checks that these results have everything that a sweep with this header would measure. They may have all metrics,
+    /// although it asks for only some. The error says what differs.
+    pub(crate) fn covers(&self, header: &Header) -> Result<(), String> {
+        let is_measured = |name: &String| self.metric(name).is_some();
+        let has_all = self.header.design.metrics.is_empty() && header.design.metrics.iter().all(is_measured);
+        let mut header = header.clone();
+        if has_all {
+            header.design.metrics.clear();
+        }
+        header.other_sweep(&self.header).map_or(Ok(()), Err)
     }
 
     /// Returns the requested metrics and figures that no cell has a value of.

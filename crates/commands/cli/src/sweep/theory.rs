@@ -3,6 +3,7 @@
 //! Each is a function of a concrete scenario, so it has a value at every point of a grid and in between. If a formula
 //! does not apply to a scenario, it has no value there.
 
+mod commitment;
 mod losses;
 mod queues;
 
@@ -15,7 +16,7 @@ use seedstorm_base::time::{Span, Time};
 use seedstorm_campaign::runner::{Runner, runner_named};
 use seedstorm_kernel::scenario::{Document, Nodes, Scenario};
 use seedstorm_model::fault::FaultKind;
-use seedstorm_model::fault::spec::{CrashSpec, Per};
+use seedstorm_model::fault::spec::{CrashSpec, Per, StrikeSpec};
 use seedstorm_model::fault::{Fault, Target};
 
 /// A theoretical curve.
@@ -55,6 +56,27 @@ pub const THEORIES: &[Theory] = &[
         source: "Chen, Toueg and Aguilera, On the Quality of Service of Failure Detectors, 2002, theorem 5",
         value: nfd_s_mistakes,
         place: nfd_s_detection,
+    },
+    Theory {
+        name: "nfd_s_detection",
+        about: "the median time to detect a crash: the shift plus half an interval, less if nodes return sooner",
+        source: "crashes at random times between two heartbeats",
+        value: nfd_s_median_detection,
+        place: |_| None,
+    },
+    Theory {
+        name: "two_phase_committed",
+        about: "the probability that none of a transaction's four messages per participant is lost",
+        source: "independent losses, no retries, and no conflicts between transactions",
+        value: commitment::committed,
+        place: |_| None,
+    },
+    Theory {
+        name: "two_phase_without_retries",
+        about: "the probability that the only attempt of an operation loses no message",
+        source: "two-phase commit needs four messages per participant",
+        value: commitment::without_retries,
+        place: |_| None,
     },
     Theory {
         name: "two_phase_blocked",
@@ -132,6 +154,18 @@ pub const THEORIES: &[Theory] = &[
 #[must_use]
 pub fn theory(name: &str) -> Option<&'static Theory> {
     THEORIES.iter().find(|theory| theory.name == name)
+}
+
+/// Returns the theory that may predict a figure in the default charts.
+pub(crate) fn usual_theory(figure: &str) -> Option<&'static Theory> {
+    theory(match figure {
+        "availability" => "two_phase_without_retries",
+        "committed" => "two_phase_committed",
+        "detection_time.p50" => "nfd_s_detection",
+        "majority_up" => "quorum_availability",
+        "mistakes" => "nfd_s_mistakes",
+        _ => return None,
+    })
 }
 
 impl Theory {
@@ -218,13 +252,18 @@ fn binomial_tail(n: u32, least: u32, p: f64) -> f64 {
 }
 
 fn node_availability(input: &TheoryInput) -> Option<f64> {
-    let crash =
-        input.scenario.faults.crash.as_ref().filter(|crash| crash.per == Per::Node && crash.who == Target::Any)?;
-    if !input.has_only(&[FaultKind::Crash]) {
+    if !input.has_only(&[FaultKind::Crash]) || input.scenario.faults.budget.availability.is_some() {
         return None;
     }
-    let (up, down) = (crash.every.as_secs(), mean(&crash.down)?);
-    Some(up / (up + down))
+    let Some(crash) = &input.scenario.faults.crash else {
+        return input.scenario.faults.timeline.is_empty().then_some(1.0);
+    };
+    let (every, down) = (crash.every.as_secs(), mean(&crash.down)?);
+    match crash.per {
+        Per::Node if crash.who == Target::Any => Some(every / (every + down)),
+        Per::Spread if crash.who == Target::Any => Some(1.0 - down / (every * f64::from(input.nodes()?))),
+        _ => None,
+    }
 }
 
 fn quorum_availability(input: &TheoryInput) -> Option<f64> {
@@ -303,6 +342,22 @@ fn nfd_s_mistakes(input: &TheoryInput) -> Option<f64> {
 fn nfd_s_detection(input: &TheoryInput) -> Option<f64> {
     let Nfd { every, shift, loss, .. } = Nfd::of(input)?;
     Some((shift + every / 2.0 - every * loss / (1.0 - loss)).max(0.0))
+}
+
+/// Without lost heartbeats, the detection time is uniform from the shift to the shift plus an interval. Only crashes
+/// that last for that long are detected, so each time is weighted with their share.
+fn nfd_s_median_detection(input: &TheoryInput) -> Option<f64> {
+    const STEPS: u32 = 1_000;
+    let Nfd { every, shift, loss, .. } = Nfd::of(input)?;
+    let crash = input.scenario.faults.crash.as_ref().filter(|it| it.strike == StrikeSpec::Between && loss == 0.0)?;
+    let times = (0..STEPS).map(|step| shift + every * (f64::from(step) + 0.5) / f64::from(STEPS));
+    let weights: Vec<f64> = times.clone().map(|time| exceeds(&crash.down, time)).collect::<Option<_>>()?;
+    let mut rest = weights.iter().sum::<f64>() / 2.0;
+    let reaches_median = |&(_, weight): &(f64, f64)| {
+        rest -= weight;
+        rest < 0.0
+    };
+    times.zip(weights).find(reaches_median).map(|(time, _)| time)
 }
 
 fn coordinator_crashes(input: &TheoryInput) -> Option<&CrashSpec> {
@@ -486,9 +541,9 @@ mod tests {
 
     #[test]
     fn a_theory_has_no_value_for_a_scenario_that_it_does_not_cover() {
-        let calm = r#"{ "seedstorm": 1, "protocol": "raft", "nodes": 5, "run_for": "1s" }"#;
+        let other = r#"{ "seedstorm": 1, "protocol": "raft", "nodes": 5, "faults": { "partitions": 5 } }"#;
         for theory in THEORIES {
-            assert_eq!(theory.of(BUILT_IN, &Document::parse(calm).unwrap()).0, None, "{}", theory.name);
+            assert_eq!(theory.of(BUILT_IN, &Document::parse(other).unwrap()).0, None, "{}", theory.name);
         }
     }
 }

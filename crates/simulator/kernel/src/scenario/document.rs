@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::explain::show;
 use super::open_settings::{self, Choices, Chosen, OpenSettingsResolver};
-use super::{FORMAT, ProtocolNames, Scenario, ScenarioError, pairwise, parse_settings};
+use super::{FORMAT, ProtocolNames, Scenario, ScenarioError, pairwise, parse_settings, plain_faults};
 use seedstorm_base::atomic_file::parent_directory;
 use seedstorm_base::json;
 use seedstorm_base::rng::{Seed, Seeds};
@@ -231,7 +231,13 @@ impl Document {
     fn resolve_with(&self, resolver: &mut OpenSettingsResolver) -> Result<(Scenario, Choices), ScenarioError> {
         let mut choices = Choices::new();
         let resolved = open_settings::resolve(&self.value, resolver, &mut choices);
-        let scenario = resolved.and_then(|value| check_spellings(&value).and_then(|()| parse_settings(&value, "")));
+        let scenario = resolved.and_then(|mut value| {
+            if plain_faults::are_stated(&value) {
+                plain_faults::expand(value.to_mut())?;
+            }
+            check_spellings(&value)?;
+            parse_settings(&value, "")
+        });
         scenario.map_err(|error| self.add_place_with(error, &choices)).map(|scenario| (scenario, choices))
     }
 
@@ -286,6 +292,10 @@ fn check_spellings(scenario: &Value) -> Result<(), ScenarioError> {
     if !scenario["faults"]["request"].is_null() {
         let message = r#"this fault is not random; write "timeline": [{"id": "…", "kind": {"request": {…}}}]"#;
         return Err(ScenarioError::new("faults.request", message));
+    }
+    if let Some(fault) = plain_faults::PlainFault::ALL.iter().find(|fault| !scenario[fault.name()].is_null()) {
+        let (name, value) = (fault.name(), &scenario[fault.name()]);
+        return Err(ScenarioError::new(name, format!(r#"this is a fault; write "faults": {{"{name}": {value}}}"#)));
     }
     let is_list = |kind: &&FaultKind| scenario["faults"][kind.name()][0].is_object();
     let Some(kind) = FaultKind::ALL.iter().find(is_list) else { return Ok(()) };

@@ -4,6 +4,7 @@ use schemars::generate::SchemaSettings;
 use serde_json::{Map, Value, json};
 
 use super::open_settings::OPEN_SECTIONS;
+use super::plain_faults::REPAIR;
 use super::{FORMAT, ProtocolSchema, Scenario};
 use crate::sim::config::{ClockConfig, DiskConfig, NetworkConfig, NodeConfig};
 use seedstorm_base::json::schema_of;
@@ -23,7 +24,7 @@ pub fn schema(protocols: &[ProtocolSchema<'_>]) -> Value {
         ("disk", schema_of::<DiskConfig>()),
         ("clock", schema_of::<ClockConfig>()),
         ("node", schema_of::<NodeConfig>()),
-        ("faults", schema_of::<Faults>()),
+        ("faults", with_plain_names(schema_of::<Faults>())),
     ];
     if let Some(fields) = root.get_mut("properties").and_then(Value::as_object_mut) {
         fields.insert(
@@ -53,6 +54,26 @@ pub fn schema(protocols: &[ProtocolSchema<'_>]) -> Value {
     }
     root.insert("allOf".to_owned(), protocols.iter().map(for_protocol).collect());
     root.to_value()
+}
+
+/// Adds the plain names of faults to the schema of the section `faults`.
+fn with_plain_names(mut faults: Value) -> Value {
+    let fields = &mut faults["properties"];
+    for name in ["crashes", "partitions"] {
+        let description = format!("The number of {name} per minute, as with `--set {name}=10`.");
+        fields[name] = json!({ "description": description, "type": "number", "minimum": 0 });
+    }
+    fields[REPAIR] =
+        json!({ "description": "How long a crashed node stays down.", "type": ["string", "array", "object"] });
+    for (name, example) in [("loss", "5%"), ("delay", "20ms")] {
+        let random = fields[name].take();
+        let description = format!(
+            "{} A single value, such as `\"{example}\"`, applies throughout, as with `--set`.",
+            random["description"].as_str().unwrap_or_default()
+        );
+        fields[name] = json!({ "description": description, "anyOf": [random, { "type": ["string", "number"] }] });
+    }
+    faults
 }
 
 /// The part of the schema that applies if a file names this protocol.

@@ -80,6 +80,12 @@ pub fn get<'a>(scenario: &'a Value, path: &str) -> Option<&'a Value> {
     })
 }
 
+/// Returns a value as people write it: a text without its quotes.
+#[must_use]
+pub fn text_of(value: &Value) -> String {
+    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+}
+
 /// A path without list indices, so that all items of a list have the same path: `params.election_timeout[]`.
 #[must_use]
 pub fn without_indices(path: &str) -> String {

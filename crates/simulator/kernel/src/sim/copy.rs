@@ -40,6 +40,7 @@ where
             conditions: self.conditions.clone(),
             phase_state: self.phase_state.clone(),
             leadership: self.leadership.clone(),
+            period: self.period.clone(),
             majority: self.majority.clone(),
             touched: self.touched.clone(),
             message_counter: self.message_counter.clone(),

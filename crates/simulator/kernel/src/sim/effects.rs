@@ -93,8 +93,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             self.leadership.committed(self.now);
         }
         if kind == self.hooks.elected_fact {
-            self.leadership.elected(self.now, node, !self.hooks.committed_fact.is_empty());
-            self.clients.stats.service.repair(self.now);
+            self.note_election(node);
         }
         if self.faults.is_waiting_for_facts() {
             self.start_after_fact(place);

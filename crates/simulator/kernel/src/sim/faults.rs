@@ -270,8 +270,12 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         // A fault on loopback or at a request takes effect only on a connection that is in use.
         let meets_traffic = P::HAS_SOCKETS && (self.entry(entry).kind.is_on_loopback() || kind == FaultKind::Request);
         self.faults.record_effect(entry, kind, meets_traffic || self.clients.are_waiting() || self.is_test_waiting());
-        self.clients.stats.service.fault(self.now);
         let (now, lasts) = (self.now, self.entry(entry).lasts);
+        // A delay that outlasts the run, as `delay=20ms` gives it, is a latency. It does not end the start-up.
+        let is_latency = kind == FaultKind::Delay && lasts.is_none_or(|lasts| lasts >= self.world.run_for);
+        if !is_latency {
+            self.clients.stats.service.fault(now);
+        }
         self.tell_orchestrator(|it| it.on_fault(now, kind, lasts));
         let key = self.entry_key(entry);
         self.log.record_event(self.now, RecordKind::Fault, node.map_or(u32::MAX, |node| node.0).into(), key, 0);

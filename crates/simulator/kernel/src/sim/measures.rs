@@ -5,15 +5,48 @@ pub(super) mod course;
 pub(super) mod leadership;
 pub(super) mod majority;
 pub(super) mod messages;
+pub(super) mod period;
 pub(super) mod service;
 
 use super::Sim;
+use period::PeriodTotals;
 use seedstorm_base::ids::{NodeId, Voters};
 use seedstorm_model::process::Process;
 use seedstorm_model::property::Properties;
 use seedstorm_model::workload::Workload;
 
 impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
+    /// The totals since the run began, without the measurements of the properties.
+    pub(super) fn totals_so_far(&self) -> PeriodTotals {
+        PeriodTotals {
+            messages: self.counters.sent,
+            forced_writes: self.counters.forced,
+            operations: self.answered_operations(),
+            measures: Vec::new(),
+        }
+    }
+
+    /// A node became leader.
+    pub(super) fn note_election(&mut self, node: NodeId) {
+        if self.leadership.first().is_none() && self.period.at_end.is_none() {
+            self.period.at_start = self.totals_so_far();
+        }
+        self.leadership.elected(self.now, node, !self.hooks.committed_fact.is_empty());
+        self.clients.stats.service.repair(self.now);
+    }
+
+    /// The faults stop, and the liveness phase begins.
+    pub(super) fn note_end_of_faults(&mut self) {
+        let measures = self.properties.measurements(self.now);
+        self.period.at_end = Some(PeriodTotals { measures, ..self.totals_so_far() });
+    }
+
+    /// A node stopped.
+    pub(super) fn note_node_failure(&mut self) {
+        self.clients.stats.service.fault(self.now);
+        self.note_failure();
+    }
+
     /// A node stopped, or a link got worse.
     pub(super) fn note_failure(&mut self) {
         self.clients.stats.service.failure(self.now);

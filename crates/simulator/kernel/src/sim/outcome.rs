@@ -510,7 +510,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         measures
     }
 
-    fn answered_operations(&self) -> u64 {
+    pub(super) fn answered_operations(&self) -> u64 {
         if !self.hooks.operation_fact.is_empty() {
             return self.facts.counts.count_of(self.hooks.operation_fact);
         }
@@ -536,7 +536,8 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         let ended = self.end_of_safety();
         let (answers, unanswered) = self.clients.answers(ended);
         let (led, faults) = (self.leadership.led(ended), course::periods(&self.faults.resolved, ended));
-        Course { ended, answers, unanswered, led, faults, series: self.properties.series(ended) }
+        let totals = self.period.totals(self.totals_so_far());
+        Course { ended, answers, unanswered, led, faults, series: self.properties.series(ended), totals }
     }
 
     fn availability(&self) -> Availability {

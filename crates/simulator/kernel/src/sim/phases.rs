@@ -229,6 +229,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             return self.finish_run(Ending::Completed);
         };
         self.phase_state.core = Some(core.clone());
+        self.note_end_of_faults();
         self.report_cut_faults();
         self.enter_phase(Phase::Liveness);
         self.phase_state.next_poll = self.now + self.poll_every();

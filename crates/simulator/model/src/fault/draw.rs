@@ -209,6 +209,19 @@ impl EntryGenerator<'_> {
                     self.draw_sequence(Some(node), timeline);
                 }
             }
+            (_, Per::Spread) => self.draw_spread(timeline),
+        }
+    }
+
+    /// Draws a sequence for each node, so that all of them together have the stated rate.
+    fn draw_spread(&self, timeline: &mut Vec<FaultEntry>) {
+        let nodes = self.targets.all_of(&self.spec.who);
+        let spec = KindSpec { every: self.spec.gap_of_each(nodes.len()), ..self.spec.clone() };
+        // One early entry is enough for `at_least_once`.
+        let early = entry_rng_key(self.seed, &spec.name()).fold_in_str("early").stream().below(nodes.len() as u64);
+        for (node, place) in nodes.iter().zip(0..) {
+            let strikes_early = self.strikes_early && place == early;
+            EntryGenerator { spec: &spec, strikes_early, ..*self }.draw_sequence(Some(node), timeline);
         }
     }
 

@@ -233,6 +233,9 @@ pub enum Per {
     Cluster,
     /// Each node has its own, independent sequence of faults.
     Node,
+    /// Each node has its own, independent sequence of faults, and the nodes share the rate: `every` is the mean time
+    /// from the start of one fault to the start of the next in the whole cluster.
+    Spread,
 }
 
 impl Per {

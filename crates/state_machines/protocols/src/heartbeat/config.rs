@@ -235,6 +235,16 @@ impl HeartbeatConfig {
         self.detection_with(self.longest_delay)
     }
 
+    /// How long after the first boot a detector with fixed deadlines begins to check its rounds.
+    pub(super) fn start_up(&self) -> Span {
+        match &self.detector_config {
+            DetectorConfig::Active(schedule) | DetectorConfig::Passive(schedule) => schedule.shift,
+            DetectorConfig::Estimated(estimate) => estimate.schedule.shift,
+            DetectorConfig::Hybrid(channels) => channels.heartbeats.shift.max(channels.pings.shift),
+            DetectorConfig::Phi(_) | DetectorConfig::Swim(_) => Span::ZERO,
+        }
+    }
+
     fn detection_with(&self, delay: Span) -> Option<Span> {
         match &self.detector_config {
             DetectorConfig::Active(schedule) | DetectorConfig::Passive(schedule) => Some(schedule.detection()),

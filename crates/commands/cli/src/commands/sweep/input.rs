@@ -1,5 +1,6 @@
 //! Makes the design of a sweep from its command line.
 
+use std::path::PathBuf;
 use std::sync::atomic::Ordering;
 
 use serde_json::Value;
@@ -13,6 +14,7 @@ use crate::terminal::error::CliError;
 use crate::terminal::exit::Exit;
 use crate::terminal::interrupt;
 use crate::terminal::shell::quote;
+use seedstorm_application::spec::PROTOCOL;
 use seedstorm_base::json;
 use seedstorm_base::rng::Seed;
 use seedstorm_campaign::application_grid::{is_application, with_variables_of};
@@ -36,7 +38,9 @@ fn interruptible(work: &mut dyn FnMut() -> Result<(), ScenarioError>) -> Result<
 
 impl Args {
     pub(super) fn design(&self, runners: &[&dyn Runner], console: &Console) -> Result<Design, CliError> {
-        if self.file.is_none() && self.suite.names_nothing() {
+        self.check_protocols()?;
+        let file = self.first_file();
+        if file.is_none() && self.suite.names_nothing() {
             return Err(CliError::input(
                 "there is nothing to sweep; give a FILE, such as raft or sweeps/protocols, or a command after `--`",
             ));
@@ -59,40 +63,89 @@ impl Args {
             }
             design.vary_faults_in_turn()?;
         }
-        self.keep_stored_scenario(&mut design, console);
-        Ok(design.with_probabilities(runners))
+        design = design.with_probabilities(runners);
+        let mut notes = Vec::new();
+        if file.as_deref().and_then(shipped::protocol).is_some() {
+            notes.extend(design.fit_calm_scenarios());
+        }
+        if design.scenario["protocol"] != PROTOCOL {
+            notes.extend(design.resolve_conflicts(file.as_deref().and_then(shipped::scenario).is_some(), runners));
+        }
+        if !self.keep_stored_runs(&mut design, console) {
+            notes.iter().for_each(|note| console.print_note(note));
+        }
+        Ok(design)
     }
 
-    /// The axes of the command line. Each `--set` is one with a single point.
+    /// The file, or else the first built-in protocol of `--vary protocol=…`.
+    pub(super) fn first_file(&self) -> Option<PathBuf> {
+        let varied = self.vary.iter().find_map(|axis| axis.points[0].set.get("protocol")?.as_str()).map(PathBuf::from);
+        self.file.clone().or(varied.filter(|name| self.suite.names_nothing() && shipped::protocol(name).is_some()))
+    }
+
+    /// Checks that several arguments are different built-in protocols, and the only ones.
+    fn check_protocols(&self) -> Result<(), CliError> {
+        if self.others.is_empty() {
+            return Ok(());
+        }
+        let mut seen = Vec::new();
+        for file in self.file.iter().chain(&self.others) {
+            let Some(protocol) = shipped::protocol(file) else {
+                shipped::load(file)?;
+                let advice = "only protocols can be compared, as in `sweep raft paxos 2pc`; sweep one file at a time";
+                return Err(CliError::input(format!("{}: {advice}", file.display())));
+            };
+            if seen.contains(&protocol) {
+                return Err(CliError::input(format!("{}: this protocol is named twice", file.display())));
+            }
+            seen.push(protocol);
+        }
+        Ok(())
+    }
+
+    /// The axes of the command line. Several protocols are one, and each `--set` is one with a single point.
     fn axes(&self) -> Vec<Axis> {
+        let names = self.file.iter().chain(&self.others).map(|name| name.display().to_string().into());
+        let protocols = (!self.others.is_empty()).then(|| Axis::over("protocol", names.collect()));
         let constants = self.settings.set.iter().map(|it| Axis::over(&it.name, vec![it.value.clone()]));
-        constants.chain(self.vary.iter().cloned()).collect()
+        protocols.into_iter().chain(constants).chain(self.vary.iter().cloned()).collect()
     }
 
     fn varies_nothing(&self, design: &Design) -> bool {
-        design.vary.len() == self.settings.set.len()
+        self.vary.is_empty() && design.vary.len() == self.axes().len()
     }
 
-    /// Earlier versions took the name of a protocol for its bug hunt, and let a swarm scale the varied settings. Their
-    /// results can be compared or completed only with the scenario that they were measured with.
-    fn keep_stored_scenario(&self, design: &mut Design, console: &Console) {
+    /// Earlier versions took the name of a protocol for another scenario, let a swarm scale the varied settings, and
+    /// crashed one node at a time. Their results can be compared or completed only with the runs that they were
+    /// measured with. Returns whether the design has got the stored scenario.
+    fn keep_stored_runs(&self, design: &mut Design, console: &Console) -> bool {
         let (place, stored) = match &self.baseline {
             Some(file) => (file.clone(), Results::load(file).ok().map(|results| results.header.design)),
             None => (self.folder(design), stored_design(&self.folder(design)).filter(|_| !self.force)),
         };
-        let Some(Design { scenario: stored, .. }) = stored.filter(|it| it.scenario != design.scenario) else { return };
+        let Some(stored) = stored.filter(|stored| stored.vary == design.vary) else { return false };
+        let note = |what: &str| {
+            let advice = "to measure anew, use --force without --baseline";
+            console.print_note(&format!("{}: {what}; {advice}", place.display()));
+        };
+        if design.independent_crashes && !stored.independent_crashes {
+            design.independent_crashes = false;
+            note("crashes keep the schedule of these results, in which they were not independent");
+        }
         let mut scaled = design.scenario.clone();
         scaled.get_mut("faults").and_then(Value::as_object_mut).and_then(|faults| faults.remove("swarm_except"));
-        let protocol = self.file.as_deref().and_then(shipped::protocol);
-        let is_hunt = protocol.is_some_and(|protocol| stored["protocol"] == protocol) && stored["bug"] == scaled["bug"];
-        if is_hunt || stored == scaled {
-            let what = if is_hunt { "which is not the calm cluster" } else { "whose swarm scales the varied settings" };
-            console.print_note(&format!(
-                "{}: the scenario of these results is used, {what}; to measure anew, use --force without --baseline",
-                place.display()
-            ));
-            design.scenario = stored;
+        let protocol = self.first_file().as_deref().and_then(shipped::protocol);
+        let is_named =
+            protocol.is_some_and(|it| stored.scenario["protocol"] == it) && stored.scenario["bug"] == scaled["bug"];
+        let differs = stored.scenario != design.scenario || stored.scenarios != design.scenarios;
+        if !differs || !is_named && stored.scenario != scaled {
+            return false;
         }
+        let what =
+            if is_named { "which is not the calm cluster of today" } else { "whose swarm scales the varied settings" };
+        note(&format!("the scenario of these results is used, {what}"));
+        (design.scenario, design.scenarios) = (stored.scenario, stored.scenarios);
+        true
     }
 
     fn load(&self, note: &dyn Fn(&str)) -> Result<Design, Vec<ScenarioError>> {
@@ -104,8 +157,8 @@ impl Args {
             metrics: self.metrics.clone(),
             bug: self.bug.clone(),
         };
-        let design = if let Some(file) = self.file.as_ref().filter(|_| !self.suite.is_given()) {
-            Design::load_only(file, overrides, &self.suite.only.services, note)
+        let design = if let Some(file) = self.first_file().filter(|_| !self.suite.is_given()) {
+            Design::load_only(&file, overrides, &self.suite.only.services, note)
         } else {
             let (document, _) = self.suite.load_with(self.file.as_ref(), note)?;
             document.origin().into_iter().flat_map(|origin| &origin.notes).for_each(|text| note(text));
@@ -177,7 +230,7 @@ impl Args {
     /// The command that gives the same results. Options that do not affect them, such as `--jobs`, are omitted.
     pub(super) fn command(&self, design: &Design) -> String {
         let mut words = vec!["seedstorm".to_owned(), "sweep".to_owned()];
-        words.extend(self.file.as_ref().map(|file| quote(&file.display().to_string())));
+        words.extend(self.file.iter().chain(&self.others).map(|file| quote(&file.display().to_string())));
         let mut option = |name: &str, value: String| words.extend([name.to_owned(), quote(&value)]);
         // As typed, which is easier to read than the parsed values.
         for text in option_values("--vary") {

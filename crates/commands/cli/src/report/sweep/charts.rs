@@ -15,16 +15,17 @@ use crate::report::chart::{self, Body, Chart, Heat, Point, PublishedValue, Scale
 use crate::sweep::axis::{self, Axis};
 use crate::sweep::cell::{Figure, TAIL_LENGTH, tail_share};
 use crate::sweep::chart_spec::{ChartSpec, Kind, Published, Side};
-use crate::sweep::design::Design;
+use crate::sweep::design::{Design, is_violation};
 use crate::sweep::results::Results;
 use crate::sweep::sample::{self, Metric};
-use crate::sweep::theory::Theory;
+use crate::sweep::theory::{Theory, usual_theory};
+use crate::sweep::unit_of;
 use crate::sweep::wire::Part;
 use seedstorm_base::suggest::unknown_name;
 use seedstorm_campaign::application_grid::condition;
 use seedstorm_campaign::runner::Runner;
 pub use selection::chart_specs;
-pub(super) use selection::{FEATURED, featured_and_rest, headlines, rank};
+pub(super) use selection::{FEATURED, featured_and_rest, headlines, misleading_uptime, rank};
 
 /// A point with its measured and its predicted value.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -134,7 +135,13 @@ impl<'a> ChartBuilder<'a> {
                 points.truncate(1);
             }
         }
-        Ok(Self { spec, results, runners, design, x, shown, theory: found })
+        let mut builder = Self { spec, results, runners, design, x, shown, theory: found };
+        if design.charts.is_empty() && design.application.is_none() && spec.kind == Kind::Lines && found.is_none() {
+            builder.theory = usual_theory(&spec.figure);
+            let predicts_line = builder.lines()?.iter().any(|line| !line.theory.is_empty() && !line.points.is_empty());
+            builder.theory = builder.theory.filter(|_| predicts_line);
+        }
+        Ok(builder)
     }
 
     fn figure_metric(&self, figure: &str) -> Metric {
@@ -265,6 +272,11 @@ impl<'a> ChartBuilder<'a> {
                 high,
                 open: true,
             });
+        }
+        // If every operation had the same result, no run shows how much runs vary, and a band would be a guess.
+        let is_share = unit_of(&self.results.metrics, &self.spec.figure) == sample::Unit::Share;
+        if is_share && (y == 0.0 || y == 1.0) && !is_violation(&self.spec.figure) {
+            return Some(Point { x, y, low: y, high: y, open: false });
         }
         Some(Point { x, y, low, high, open: figure.above })
     }

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use super::charts::{figure_words, headlines};
+use super::charts::{figure_words, headlines, misleading_uptime};
 use super::page::listed;
-use crate::settings::{self, PlainFault, fault_kind, random_faults};
+use crate::settings::{self, PlainFault, SHORT_NAMES, fault_kind, random_faults};
 use crate::sweep::axis::{Axis, Unit};
 use crate::sweep::cell::Figure;
 use crate::sweep::results::Results;
@@ -54,6 +54,10 @@ pub(super) fn notes(results: &Results) -> Vec<String> {
     if design.application.is_some() || results.missing().is_some() {
         return notes;
     }
+    if misleading_uptime(results) && design.names_metric("served_time_share") {
+        let why = "it counts only the waits for a repair, and not operations that are lost, slow or aborted";
+        notes.push(format!("uptime is far above availability in some cells: {why}"));
+    }
     let axes = || design.vary.iter().enumerate().filter(|(_, axis)| axis.points.len() > 1 && axis.unit != Unit::Names);
     for figure in headlines(results) {
         let mut by_reason: Vec<(bool, String, Vec<&str>)> = Vec::new();
@@ -79,7 +83,7 @@ pub(super) fn notes(results: &Results) -> Vec<String> {
 
 /// The kind of fault that an axis varies.
 fn varied_kind(axis: &Axis) -> Option<&str> {
-    let of_path = |path| PlainFault::named(path).map(PlainFault::kind).or(fault_kind(path));
+    let of_path = |path| PlainFault::named(path).map(PlainFault::kind).or(fault_kind(settings::path_of(path)));
     axis.paths().find_map(|path| if settings::path_of(path) == "network.loss" { Some("loss") } else { of_path(path) })
 }
 
@@ -106,13 +110,21 @@ fn reason(results: &Results, (figure, curve): (&str, Curve), axis: usize) -> Opt
         "detection_time" if is_of_crashes && curve != Curve::Absent => {
             "it depends on the detector's timeouts, and not on how often nodes crash".to_owned()
         }
+        "mistakes"
+            if !has_loss && random_faults(scenario).iter().all(|kind| CRASHES.contains(kind)) && !is_of_crashes =>
+        {
+            "no heartbeat is lost or late; add a fault, such as --set loss=20%".to_owned()
+        }
         "mistakes" if is_of_crashes => "it counts wrong suspicions, and a crashed node is suspected rightly".to_owned(),
         "decision_time" if is_of_crashes || varied == Some("partition") => {
             "the one decision of a run needs only a majority, and is over before most faults begin".to_owned()
         }
         _ if is_faultless => "these runs have no faults; add some, such as --set crashes=10".to_owned(),
         _ if design.too_rare(&design.vary[axis]).is_some() => "the faults may be too rare for such runs".to_owned(),
-        _ if !kinds.is_empty() => format!("the scenario's other faults ({}) may hide the effect", kinds.join(", ")),
+        // A timeout has an effect only if something fails.
+        _ if !kinds.is_empty() && !SHORT_NAMES.contains(&design.vary[axis].name.as_str()) => {
+            format!("the scenario's other faults ({}) may hide the effect", kinds.join(", "))
+        }
         _ if curve == Curve::Absent => "too few runs have measured it; try longer runs or more faults".to_owned(),
         _ if curve == Curve::Constant => "these values make no difference to it; try a wider range".to_owned(),
         _ => "any effect is smaller than the noise; try a wider range or more --seeds".to_owned(),

@@ -57,9 +57,7 @@ mod tests {
 
     fn described(scenario: Value, axis: &str) -> String {
         let vary = vec![Axis::parse(axis).unwrap()];
-        let (about, metrics, charts) = (String::new(), Vec::new(), Vec::new());
-        let design =
-            Design { about, scenario, vary, seeds: [0, 1], precision: None, metrics, charts, application: None };
+        let design = Design { vary, ..Design::from_scenario(&scenario) };
         let (name, about) =
             ("availability".to_owned(), "within their deadline, due before the faults stopped".to_owned());
         meaning(&Metric { name, about, unit: Unit::Share, more_is_better: true }, &design)

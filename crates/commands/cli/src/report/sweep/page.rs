@@ -10,7 +10,7 @@ use std::fmt::{self, Write};
 use serde_json::Value;
 
 use super::application::{cell_columns, cell_labels, grid_text, varied};
-use super::charts::{DrawnChart, featured_and_rest, figure_words};
+use super::charts::{DrawnChart, featured_and_rest, figure_words, headlines, rank};
 use super::figures::Notation;
 use super::meaning::meaning;
 use super::words::{axis_words, protocol};
@@ -148,7 +148,11 @@ impl Page<'_> {
 
     /// Writes a table with the figures of these charts for each cell.
     fn table(&self, page: &mut String, charts: &[&RenderedChart]) -> fmt::Result {
-        let figures = chart_figures(self.results, charts.iter().copied());
+        let mut figures = chart_figures(self.results, charts.iter().copied());
+        let design = &self.results.header.design;
+        if design.charts.is_empty() && design.metrics.is_empty() && !self.is_application() {
+            figures = with_headlines(self.results, figures);
+        }
         writeln!(
             page,
             "<h2>Metrics</h2>\n<p class=\"dim\">With 95 % confidence intervals. All other metrics are in <a href=\"cells.csv\">cells.csv</a> and <a href=\"cells.json\">cells.json</a>.</p>"
@@ -241,6 +245,10 @@ impl Page<'_> {
         };
         let text = Escaped(indented_json(&design.scenario, 0));
         writeln!(page, "<h2>Scenario</h2>\n{before}\n<pre class=\"scenario\">{text}</pre>{after}")?;
+        for (protocol, scenario) in &design.scenarios {
+            let (protocol, text) = (Escaped(protocol), Escaped(indented_json(scenario, 0)));
+            writeln!(page, "<p class=\"dim\">Instead, for {protocol}:</p>\n<pre class=\"scenario\">{text}</pre>")?;
+        }
         writeln!(page, "<p class=\"dim\">Varied settings:</p>\n<dl>")?;
         for axis in &design.vary {
             let labels: Vec<&str> = axis.points.iter().map(|point| point.label.as_str()).collect();
@@ -348,7 +356,7 @@ fn indented_json(value: &Value, depth: usize) -> String {
 /// The methods by which confidence intervals are computed.
 const INTERVAL_METHODS: &str = "Confidence intervals. Proportions of runs: Wilson, or Clopper and Pearson if there are fewer \
     than 20 hits or misses. Shares: the same, with the effective number of operations derived from the variance \
-    between runs (Korn and Graubard). Rates: the wider of Garwood's interval and the one from the variance between \
+    between runs (Korn and Graubard); if all operations had the same result, they count as independent. Rates: the wider of Garwood's interval and the one from the variance between \
     runs. Means: Student's distribution over runs. Quantiles: order statistics with the effective number of \
     independent values (Woodruff).";
 
@@ -367,6 +375,19 @@ pub(in crate::report) fn chart_figures<'a>(
         figures.extend(found.filter(|found| !figures.contains(found)));
     }
     figures
+}
+
+/// Returns the columns of a table: the headlines that have a value, even without a chart, and then these figures.
+pub(super) fn with_headlines(results: &Results, figures: Vec<String>) -> Vec<String> {
+    let mut columns = headlines(results);
+    columns.retain(|name| results.cells.iter().any(|cell| cell.figure(name).is_some()));
+    for figure in figures {
+        if !columns.contains(&figure) {
+            columns.push(figure);
+        }
+    }
+    columns.sort_by_key(|figure| rank(figure) > 0);
+    columns
 }
 
 /// Says in a sentence how far a chart agrees with theory.
@@ -410,13 +431,8 @@ mod tests {
     fn a_sweep_is_headed_by_its_own_purpose() {
         let mut design = Design {
             about: "elections by loss".to_owned(),
-            scenario: serde_json::json!({ "about": "nothing goes wrong" }),
             vary: ["network.loss=0%,20%", "nodes=3,5"].map(|axis| Axis::parse(axis).unwrap()).to_vec(),
-            seeds: [0, 10],
-            precision: None,
-            metrics: Vec::new(),
-            charts: Vec::new(),
-            application: None,
+            ..Design::from_scenario(&serde_json::json!({ "about": "nothing goes wrong" }))
         };
         assert_eq!(heading(&design), "elections by loss");
         design.about.clear();

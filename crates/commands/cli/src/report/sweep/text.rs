@@ -3,12 +3,13 @@
 use serde::Serialize;
 
 use super::application::{cell_columns, cell_labels, cell_name, grid_text, notes, part_name};
-use super::charts::{TheoryComparison, figure_words, headlines, rank};
+use super::charts::{TheoryComparison, figure_words, headlines};
 use super::figures::Notation;
-use super::page::{RenderedChart, agreement_text, chart_figures, heading};
+use super::page::{RenderedChart, agreement_text, chart_figures, heading, with_headlines};
 use crate::report::TextFormat;
 use crate::report::chart::ChartError;
 use crate::report::terminal::{Table, TextReport, TextStyle, count, plural, visible, wrapped};
+use crate::settings::SHORT_NAMES;
 use crate::sweep::axis::{Axis, Unit};
 use crate::sweep::baseline::Comparison;
 use crate::sweep::cell::Cell;
@@ -37,16 +38,17 @@ pub(crate) fn text_for(
     out.heading(&heading(design));
     let mut figures = chart_figures(results, charts.iter());
     out.row("grid", &grid_text(results, results.cells.iter().map(|cell| cell.seeds).sum()));
+    let has_times = design.vary.iter().any(|axis| SHORT_NAMES.contains(&axis.name.as_str()));
+    let label = if has_times { "settings" } else { "faults" };
     for (n, note) in design.fault_notes().iter().enumerate() {
-        out.row(if n == 0 { "faults" } else { "" }, note);
+        out.row(if n == 0 { label } else { "" }, note);
     }
     if design.application.is_some() {
         add_application_table(&mut out, results, &figures);
     } else {
         if design.charts.is_empty() && design.metrics.is_empty() {
-            let headlines = headlines(results);
-            figures.retain(|figure| headlines.contains(figure) || !is_constant(results, figure));
-            figures.sort_by_key(|figure| rank(figure));
+            figures.retain(|figure| !is_constant(results, figure));
+            figures = with_headlines(results, figures);
         }
         add_table(&mut out, results, &figures);
     }
@@ -79,6 +81,9 @@ pub(crate) fn text_for(
         format!("{} as SVG and PNG", plural(drawn as u64, "chart"))
     };
     out.row("written", &format!("{folder}/index.html, cells.json, cells.csv, {pictures}"));
+    if design.charts.is_empty() && design.metrics.is_empty() && design.application.is_none() {
+        out.row_in(TextStyle::Aside, "", "cells.csv has more metrics; add --metric NAME to draw one");
+    }
     out.into_text()
 }
 
@@ -240,7 +245,11 @@ pub fn comparison(results: &Results, comparison: &Comparison, format: TextFormat
     };
     let compared = format!("{}{open}", plural(comparison.compared, "metric"));
     if comparison.worse.is_empty() {
-        out.line(TextStyle::Good, &format!("HOLDS: none of {compared} is worse than in the baseline"));
+        let corrected = match comparison.corrected {
+            0 => String::new(),
+            corrected => format!("; {} with corrected definitions were not compared", count(corrected)),
+        };
+        out.line(TextStyle::Good, &format!("HOLDS: none of {compared} is worse than in the baseline{corrected}"));
         return out.into_text();
     }
     let worse = comparison.worse.len() as u64;

@@ -1,6 +1,6 @@
 //! The words for protocols and settings in the reports of a sweep.
 
-use crate::settings::{PlainFault, fault_kind};
+use crate::settings::{PlainFault, REPAIR, fault_kind};
 use crate::sweep::design::Design;
 use seedstorm_application::spec::PROTOCOL;
 
@@ -59,6 +59,7 @@ fn setting_words(path: &str) -> String {
         (Some(faults), Some("every"), _) => format!("time between {faults}"),
         (Some(faults), Some("lasts" | "down"), _) => format!("duration of {faults}"),
         (Some(faults), Some("by" | "odds"), _) => format!("size of {faults}"),
+        (.., REPAIR) => "repair time".to_owned(),
         (.., "network.loss") => "message loss".to_owned(),
         (.., "network.duplicate") => "duplicated messages".to_owned(),
         (.., "disk.sync") => "disk sync time".to_owned(),

@@ -85,8 +85,8 @@ impl ClientStats {
     }
 
     /// How many operations were due from `start` to `end`, and how many of them were answered within the deadline.
-    fn in_time(&self, [start, end]: [Time; 2], deadline: Span) -> [u64; 2] {
-        let latencies = self.latencies_after(start);
+    /// `latencies` are those of the answered ones.
+    fn in_time(&self, latencies: &[Span], [start, end]: [Time; 2], deadline: Span) -> [u64; 2] {
         let in_time = || latencies.iter().copied().filter(|&latency| latency <= deadline);
         // What has waited no longer than others do when the phase ends is neither in time nor late.
         let usual = in_time().max().unwrap_or_default();
@@ -136,11 +136,14 @@ impl ClientStats {
         let observed = if is_over { end.min(last) } else { end };
         let start = self.start(elected);
         let deadline = policy.deadline.unwrap_or(policy.timeout);
-        let [due, in_time] = self.in_time([start, end], deadline);
+        let latencies = self.latencies_after(start);
+        let [due, in_time] = self.in_time(&latencies, [start, end], deadline);
         let longest = self.waits().map(|wait| wait.length()).max().unwrap_or_default();
         let outages = self.service.outages([start, observed]);
         let whole = observed.since(start);
-        let times = |of: fn(&Answered) -> Span| self.answers.iter().map(of).collect();
+        let unanswered = self.unanswered.iter().filter(|wait| wait.due >= start).count();
+        let answers = self.answers.iter().filter(|answer| answer.wait.due >= start);
+        let service_times = answers.map(|answer| answer.wait.ended.since(answer.invoked)).collect();
         let served = |outages: &Waits| {
             let lost = outages.ended.iter().chain(&outages.open).map(|outage| outage.0).sum();
             TimeShare { part: Span(whole.0.saturating_sub(lost)), whole }
@@ -157,8 +160,8 @@ impl ClientStats {
             info,
             longest_gap: self.longest_gap(start),
             start_up: start.since(Time::ZERO),
-            latency: Waits { ended: times(|answer| answer.wait.length()), open: vec![longest; self.unanswered.len()] },
-            service_time: Waits { ended: times(|answer| answer.wait.ended.since(answer.invoked)), open: Vec::new() },
+            latency: Waits { ended: latencies, open: vec![longest; unanswered] },
+            service_time: Waits { ended: service_times, open: Vec::new() },
         }
     }
 
@@ -227,6 +230,8 @@ impl<P: Process, W: Workload<P>> Clients<P, W> {
         if P::IS_OPAQUE {
             stats.to_mut().service.infer_repairs();
         }
+        let first_answer = stats.answers.first().map(|answer| answer.wait.ended);
+        let elected = if P::HAS_START_UP { first_answer } else { elected };
         stats.availability(&self.policy, is_over, elected, end, answers)
     }
 }
@@ -269,7 +274,7 @@ mod tests {
     fn the_start_ends_with_the_first_leader_or_the_first_fault() {
         let mut waiting = stats(&[[10, 120], [200, 203]], &[]);
         assert_eq!([None, Some(Time(5)), Some(Time(100))].map(|at| waiting.start(at).0), [0, 5, 120]);
-        waiting.service.failure(Time(50));
+        waiting.service.fault(Time(50));
         assert_eq!(waiting.start(Some(Time(100))), Time(50));
         assert_eq!(stats(&[[10, 120]], &[]).start(Some(Time(100))), Time::ZERO);
         assert_eq!(stats(&[], &[[200, 900]]).start(Some(Time(100))), Time::ZERO);

@@ -37,8 +37,8 @@ pub struct Availability {
     /// The longest time in which clients waited and none got an answer.
     pub longest_gap: Span,
     /// How long the cluster took to start, if it elects a leader and nothing failed before. That is no outage: shares,
-    /// outages and gaps leave out this time, the operations that were due in it, and the waiting behind these.
-    /// Latencies include all of that.
+    /// outages, gaps and latencies leave out this time, the operations that were due in it, and the waiting behind
+    /// these.
     #[serde(default)]
     pub start_up: Span,
 }

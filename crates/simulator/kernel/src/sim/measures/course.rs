@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::period::PeriodTotals;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_model::fault::FaultEntry;
 use seedstorm_model::property::series::Series;
@@ -21,6 +22,9 @@ pub struct Course {
     pub faults: Vec<[Time; 2]>,
     /// What the properties measured.
     pub series: Vec<Series>,
+    /// Its totals, without the start-up.
+    #[serde(default)]
+    pub totals: PeriodTotals,
 }
 
 /// Returns when the faults of a plan were active until `end`.

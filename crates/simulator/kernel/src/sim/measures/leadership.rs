@@ -125,7 +125,7 @@ impl LeadershipStats {
     /// Returns the measurements up to `now`.
     pub(in crate::sim) fn measured(&self, now: Time) -> Vec<Measure> {
         let end = self.healed.unwrap_or(now);
-        let lasted = end.since(Time::ZERO);
+        let lasted = end.since(self.first.unwrap_or(Time::ZERO));
         // What has not ended counts with the time that it has taken so far.
         let open = |since: Option<Time>| since.map(|since| end.since(since)).into_iter().collect();
         let no_leader = Some(Time::ZERO).filter(|_| self.first.is_none());
@@ -195,7 +195,7 @@ mod tests {
         leadership.end_phase(at(1_000));
         let expected = [
             waits(&[100], &[]),
-            Reading::Rate { count: 3, over: 1_000_000_000 },
+            Reading::Rate { count: 3, over: 900_000_000 },
             waits(&[300, 100], &[50]),
             waits(&[310, 210], &[50]),
         ];

@@ -25,7 +25,7 @@ pub(in crate::sim) struct ServiceLog {
     failures: Vec<Time>,
     /// When a node or a link returned, or a leader was elected.
     repairs: Vec<Time>,
-    /// When a fault of any kind took effect for the first time.
+    /// When a node stopped or a fault took effect for the first time. A delay for the whole run does not count.
     first_fault: Option<Time>,
 }
 
@@ -39,7 +39,6 @@ impl ServiceLog {
 
     pub(in crate::sim) fn failure(&mut self, now: Time) {
         add(&mut self.failures, now);
-        self.fault(now);
     }
 
     pub(in crate::sim) fn fault(&mut self, now: Time) {

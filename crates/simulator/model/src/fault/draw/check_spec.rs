@@ -1,6 +1,6 @@
 //! Checks that a `faults` section can be drawn and does not contradict itself.
 
-use super::bind::RING_MAX;
+use super::bind::{RING_MAX, Targets};
 use super::validate::{PlanChecker, PlanError, check_drift, check_shape};
 use super::{KindSpec, PlanContext};
 use crate::fault::links::Shape;
@@ -148,10 +148,13 @@ fn check_kind_spec(spec: &KindSpec, checker: &PlanChecker<'_>) -> Result<(), Pla
         checker.check_trigger(&after.fact, "after.fact")?;
     }
     let is_several = matches!(spec.who, Target::Majority | Target::Share(_) | Target::LinksBetween(_));
-    if spec.per == Per::Node && (spec.who.is_late_bound() || is_several) {
+    if spec.per != Per::Cluster && (spec.who.is_late_bound() || is_several) {
         let message = "faults can be scheduled per node only if the target is fixed; omit \"per\", or name nodes, a \
             group or a zone";
         return Err(PlanError::new("per", message));
+    }
+    if spec.per == Per::Spread {
+        check_spread(spec, checker)?;
     }
     if spec.kind == FaultKind::Start {
         checker.check_spares_only(&spec.who, "who")?;
@@ -163,6 +166,19 @@ fn check_kind_spec(spec: &KindSpec, checker: &PlanChecker<'_>) -> Result<(), Pla
     }
     check_form(spec, checker)?;
     check_amount(spec, checker)
+}
+
+/// Checks that the nodes can have that many faults, although each has only one at a time.
+fn check_spread(spec: &KindSpec, checker: &PlanChecker<'_>) -> Result<(), PlanError> {
+    let nodes = Targets::new(checker.layout, checker.zones, None).all_of(&spec.who).len();
+    let Some(lasts) = spec.lasts.filter(|_| spec.gap_of_each(nodes) == Span::ZERO) else { return Ok(()) };
+    let message = format!(
+        "these faults last {} on average, so fewer than {} fit into a minute of {}; make them rarer or shorter",
+        lasts.mean(),
+        Span::secs(60).times(nodes as u64).0.div_ceil(lasts.mean().0.max(1)),
+        plural(nodes as u64, "node"),
+    );
+    Err(PlanError::new("every", message))
 }
 
 fn check_share(spec: &KindSpec, swarm: bool) -> Result<(), PlanError> {

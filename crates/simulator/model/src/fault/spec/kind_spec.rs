@@ -37,6 +37,12 @@ impl KindSpec {
         matches!(&self.form, FaultForm::Links { shapes, .. } if shapes.contains(&Shape::Loopback))
     }
 
+    /// For [`Per::Spread`] over this many nodes: the mean time from the end of a node's fault to the start of its next.
+    pub(in crate::fault) fn gap_of_each(&self, nodes: usize) -> Span {
+        let cycle = self.every.times(nodes as u64);
+        Span(cycle.0.saturating_sub(self.lasts.map_or(0, |lasts| lasts.mean().0)))
+    }
+
     /// Its place in the `faults` section.
     pub(in crate::fault) fn path(&self) -> String {
         self.also.map_or_else(|| self.kind.to_string(), |index| format!("also[{index}].{}", self.kind))

@@ -4,12 +4,15 @@
 //! abort: the coordinator, a participant that has not voted, and the leader of a termination. A participant that has
 //! voted can only ask others; one that has not voted may then abort. A taken lock or an account without enough money
 //! shows before the vote and counts like a no vote.
+//!
+//! It also measures how many transactions commit and abort.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::crashed_node;
 use crate::commit::{CommitConfig, CommitNode, Fact, Outcome, Txn};
 use seedstorm_model::process::Voters;
+use seedstorm_model::property::measure::{Measure, Reading};
 use seedstorm_model::property::{
     ClusterLayout, Evaluation, EventContext, Evidence, NodeId, Property, Time, WorldEvent,
 };
@@ -22,6 +25,14 @@ pub struct NoFailuresCommit {
     voted: BTreeMap<Txn, Voters>,
     excused: BTreeSet<Txn>,
     asked: BTreeSet<Txn>,
+    decisions: Decisions,
+}
+
+/// The numbers of committed and aborted transactions. The first decision of any node counts.
+#[derive(Clone, Debug, Default, Hash)]
+struct Decisions {
+    committed: u128,
+    aborted: u128,
 }
 
 impl NoFailuresCommit {
@@ -36,7 +47,13 @@ impl<P: CommitNode> Property<P> for NoFailuresCommit {
         "AC4: a transaction aborts only if a node refused the work, voted no, failed, or timed out";
 
     fn new(_config: &CommitConfig, _layout: &ClusterLayout) -> Self {
-        Self { open: BTreeMap::new(), voted: BTreeMap::new(), excused: BTreeSet::new(), asked: BTreeSet::new() }
+        Self {
+            open: BTreeMap::new(),
+            voted: BTreeMap::new(),
+            excused: BTreeSet::new(),
+            asked: BTreeSet::new(),
+            decisions: Decisions::default(),
+        }
     }
 
     fn on_fact(&mut self, at: EventContext, fact: &Fact) -> Evaluation {
@@ -67,8 +84,10 @@ impl<P: CommitNode> Property<P> for NoFailuresCommit {
                 self.voted.remove(&txn);
                 let Some(concerned) = self.open.remove(&txn) else { return Evaluation::Skip };
                 if outcome == Outcome::Commit {
+                    self.decisions.committed += 1;
                     return Evaluation::Held;
                 }
+                self.decisions.aborted += 1;
                 if excused {
                     return Evaluation::Skip;
                 }
@@ -85,5 +104,16 @@ impl<P: CommitNode> Property<P> for NoFailuresCommit {
             self.excused.extend(concerned.map(|(&txn, _)| txn));
         }
         Evaluation::Skip
+    }
+
+    fn measurements(&self, _now: Time) -> Vec<Measure> {
+        let Decisions { committed, aborted } = self.decisions;
+        let share = |part| Reading::Share { part, whole: committed + aborted };
+        let commits = "the share of the decided transactions that committed; each retry is a transaction of its own";
+        let aborts = "the share of the decided transactions that aborted; each retry is a transaction of its own";
+        vec![
+            Measure::new("committed", commits, share(committed)).larger_is_better(),
+            Measure::new("aborted", aborts, share(aborted)),
+        ]
     }
 }

@@ -35,7 +35,7 @@ impl Property<Heartbeat> for StrongAccuracy {
     const OPTIONAL: bool = true;
 
     fn new(config: &HeartbeatConfig, layout: &ClusterLayout) -> Self {
-        Self { outages: Outages::new(layout), pauses: Pauses::new(config), mistakes: Mistakes::new(config.watch_graph) }
+        Self { outages: Outages::new(layout), pauses: Pauses::new(config), mistakes: Mistakes::new(config) }
     }
 
     fn on_fact(&mut self, at: EventContext, fact: &Fact) -> Evaluation {
@@ -69,6 +69,8 @@ impl Property<Heartbeat> for StrongAccuracy {
 #[derive(Debug)]
 struct Mistakes {
     graph: WatchGraph,
+    /// The time at the start of a run in which the detector cannot make a mistake.
+    start_up: Span,
     /// When counting ended, if it has.
     ended: Option<Time>,
     /// When the latest mistake of each pair began, and whether it lasts.
@@ -82,9 +84,10 @@ struct Mistakes {
 }
 
 impl Mistakes {
-    fn new(graph: WatchGraph) -> Self {
+    fn new(config: &HeartbeatConfig) -> Self {
         Self {
-            graph,
+            graph: config.watch_graph,
+            start_up: config.start_up(),
             ended: None,
             last: BTreeMap::new(),
             count: 0,
@@ -134,7 +137,7 @@ impl Mistakes {
         let until = self.ended.unwrap_or(now);
         let open = self.last.values().filter(|(_, is_on)| *is_on);
         let open: u128 = open.map(|&(began, _)| u128::from(until.since(began).0)).sum();
-        let whole = u128::from(until.0) * u128::from(self.graph.pairs());
+        let whole = u128::from(until.0.saturating_sub(self.start_up.0)) * u128::from(self.graph.pairs());
         let part = whole.saturating_sub(self.total_duration + open);
         vec![
             Measure::new(

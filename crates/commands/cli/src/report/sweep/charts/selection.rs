@@ -1,6 +1,7 @@
 //! Which charts a sweep has, and which of them its page shows first.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::iter;
 
 use super::{application_selection, longest_axis};
@@ -21,19 +22,27 @@ const SERIES_MAX: usize = 8;
 /// Number of charts that a page shows before it folds the rest.
 pub(in crate::report::sweep) const FEATURED: usize = 4;
 
-/// The figures that are drawn by default, each with its rank on the page. What a protocol is there for comes first,
+/// Number of charts that a sweep draws unless the user names metrics. Losses and violations come on top.
+const USUAL_CHARTS: usize = 3;
+
+/// Uptime is misleading if it exceeds the availability by more than this. Two-phase commit stays up under message loss,
+/// because no node fails, although it aborts most transactions.
+const UPTIME_EXCESS_MAX: f64 = 0.1;
+
+/// The figures that may be drawn by default, each with its rank on the page. What a protocol is there for comes first,
 /// then what clients see, then causes and costs.
-const DEFAULT_FIGURES: [(&str, u8); 26] = [
-    (UPTIME, 2),
-    ("availability", 2),
+const DEFAULT_FIGURES: [(&str, u8); 28] = [
+    ("committed", 1),
+    ("aborted", 1),
+    (AVAILABILITY, 2),
     ("latency.p99", 2),
+    (UPTIME, 2),
     ("longest_gap.p50", 5),
-    ("time_to_leader.p50", 5),
+    ("time_to_leader.p50", 6),
     ("failover_time.p50", 3),
     ("leader_changes", 5),
     ("messages_per_operation", 4),
     ("forced_writes_per_operation", 5),
-    ("recovery.p50", 5),
     ("decision_time.p90", 1),
     ("blocked_until_restart", 1),
     ("blocked_time.p50", 2),
@@ -41,6 +50,7 @@ const DEFAULT_FIGURES: [(&str, u8); 26] = [
     ("blocked_per_transaction", 3),
     ("detection_time.p50", 1),
     ("mistakes", 1),
+    ("query_accuracy", 2),
     ("goodput_share", 1),
     ("response_time.p99", 1),
     ("total_time.p50", 1),
@@ -55,12 +65,14 @@ const DEFAULT_FIGURES: [(&str, u8); 26] = [
 /// What clients lose. A figure is drawn by default if it is above zero in some cell, and then before all others.
 const LOSSES: [&str; 3] = ["lost_per_1000_crashes", "longest_loss.p90", "deleted_reads"];
 
+const AVAILABILITY: &str = "availability";
+
 const UPTIME: &str = "served_time_share";
 
 /// The other price that clients pay. It is drawn beside the losses.
 const DOWNTIME: &str = "downtime_per_year";
 
-/// Returns the charts of a sweep: those that its file defines, otherwise one for each common figure. Metrics that were
+/// Returns the charts of a sweep: those that its file defines, otherwise a few of the common figures. Metrics that were
 /// chosen by name always have one.
 #[must_use]
 pub fn chart_specs(results: &Results) -> Vec<ChartSpec> {
@@ -79,7 +91,11 @@ pub fn chart_specs(results: &Results) -> Vec<ChartSpec> {
     if design.application.is_some() && specs.is_empty() {
         specs = application_selection::chart_specs(results, kind);
     } else {
-        for figure in figures_without_chart(results) {
+        let mut figures = figures_without_chart(results);
+        if design.charts.is_empty() && design.metrics.is_empty() {
+            figures = most_telling(results, figures, &Vec::from_iter(0..design.vary.len()), USUAL_CHARTS);
+        }
+        for figure in figures {
             let name = figure.replace('.', "-");
             if specs.iter().all(|spec| spec.name != name) {
                 specs.push(ChartSpec { name, figure, kind, ..ChartSpec::default() });
@@ -106,30 +122,73 @@ pub fn chart_specs(results: &Results) -> Vec<ChartSpec> {
     specs
 }
 
-/// Returns charts of the main figures for each axis that varies in turn. Those that say most come first, one for each
-/// axis.
+/// Returns the figures that say most about these axes, best first: up to `count` of them, and all that show harm.
+fn most_telling(results: &Results, figures: Vec<String>, axes: &[usize], count: usize) -> Vec<String> {
+    let design = &results.header.design;
+    let headlines = headlines(results);
+    let curve = |figure: &str| axes.iter().map(|&axis| Curve::of(results, figure, axis)).max().unwrap_or(Curve::Absent);
+    let is_reported = |figure: &String| results.metric(figure).is_some_and(|metric| metric.about == REPORTED);
+    let (mut chosen, mut others): (Vec<String>, Vec<String>) =
+        figures.into_iter().partition(|figure| rank(figure) == 0 || figure == DOWNTIME || is_reported(figure));
+    if axes.len() < design.vary.len() {
+        chosen.retain(|figure| curve(figure) > Curve::Constant);
+    }
+    others.retain(|figure| figure != UPTIME || !misleading_uptime(results));
+    // A single cell has no curves at all.
+    if results.cells.len() > 1 {
+        others.retain(|figure| curve(figure) > Curve::Constant);
+    }
+    // A curve that is flat within its intervals is worth a chart if it is the main one, or if no other moves.
+    let is_telling = |figure: &String| curve(figure) == Curve::Moving || headlines.first() == Some(figure);
+    if others.iter().any(is_telling) {
+        others.retain(is_telling);
+    }
+    others.sort_by_cached_key(|figure| (Reverse(protocols_with(results, figure)), rank(figure)));
+    // The shares of a commit protocol do not show the requests that never became a transaction.
+    let availability = others.iter().skip(count).find(|figure| *figure == AVAILABILITY && count > 1).cloned();
+    chosen.extend(others.into_iter().take(count).chain(availability));
+    chosen
+}
+
+/// Returns how many of the protocols of a sweep have a value of a figure.
+fn protocols_with(results: &Results, figure: &str) -> usize {
+    let axis = results.header.design.vary.iter().position(|axis| axis.name == "protocol");
+    let cells = results.cells.iter().filter(|cell| cell.figure(figure).is_some());
+    cells.map(|cell| axis.map(|axis| &cell.at[axis])).collect::<BTreeSet<_>>().len()
+}
+
+/// Returns whether some cell has a high uptime although far fewer of its operations were answered in time.
+pub(in crate::report::sweep) fn misleading_uptime(results: &Results) -> bool {
+    let excess = |cell: &Cell| Some(cell.figure(UPTIME)?.value - cell.figure(AVAILABILITY)?.value);
+    results.cells.iter().filter_map(excess).any(|excess| excess > UPTIME_EXCESS_MAX)
+}
+
+/// Returns the charts for each axis that varies in turn: of the figures that the user names, or else of the one that
+/// says most. The first chart of each axis comes first.
 fn for_each_turn(results: &Results) -> Vec<ChartSpec> {
     let design = &results.header.design;
-    let mut figures = figures_without_chart(results);
-    figures.retain(|figure| !design.metrics.is_empty() || rank(figure) <= 2);
     let mut specs = Vec::new();
     for (n, axis) in design.vary.iter().enumerate().filter(|(_, axis)| axis.in_turn && axis.points.len() > 1) {
-        let mut curves: Vec<(Curve, &String)> = figures.iter().map(|it| (Curve::of(results, it, n), it)).collect();
-        curves.retain(|(curve, _)| *curve != Curve::Absent);
-        // Two-phase commit stays up under loss, but aborts most transactions. Only availability shows that.
-        curves.sort_by_key(|&(curve, figure)| (Reverse(curve), rank(figure), figure != "availability"));
-        for (place, (_, figure)) in curves.into_iter().enumerate() {
+        let mut figures = figures_without_chart(results);
+        figures.retain(|figure| Curve::of(results, figure, n) != Curve::Absent);
+        if design.metrics.is_empty() {
+            figures = most_telling(results, figures, &[n], 1);
+        } else {
+            figures.sort_by_cached_key(|it| (Reverse(Curve::of(results, it, n)), rank(it), it != AVAILABILITY));
+        }
+        for (place, figure) in figures.into_iter().enumerate() {
             let name =
                 format!("{figure}-by-{}", axis.name).replace(|c: char| !c.is_ascii_alphanumeric() && c != '_', "-");
             let (x, log) = (Some(axis.name.clone()), Vec::from_iter(axis.is_geometric().then_some(Side::X)));
-            specs.push((place, ChartSpec { name, figure: figure.clone(), x, log, ..ChartSpec::default() }));
+            specs.push((place, ChartSpec { name, figure, x, log, ..ChartSpec::default() }));
         }
     }
     specs.sort_by_key(|&(place, _)| place);
     specs.into_iter().map(|(_, spec)| spec).collect()
 }
 
-/// Returns what a sweep is mainly about: the first figure that it names, else its protocol's own, else the uptime.
+/// Returns what a sweep is mainly about: the first figure that it names, else its protocol's own, else the
+/// availability. If it compares protocols, the figure is one that most of them have.
 pub(in crate::report::sweep) fn headlines(results: &Results) -> Vec<String> {
     let (design, known) = (&results.header.design, results.figures());
     if let Some(name) = design.charts.first().map(|chart| &chart.figure).or(design.metrics.first()) {
@@ -141,7 +200,9 @@ pub(in crate::report::sweep) fn headlines(results: &Results) -> Vec<String> {
     // A protocol can have several, of which its settings measure only some.
     let is_telling = |figure: &&str| known.iter().any(|it| it == figure) || *figure == "detection_time.p50";
     let mut own: Vec<&str> = own.map(|&(figure, _)| figure).filter(is_telling).take(2).collect();
-    own.extend(Some(UPTIME).filter(|&uptime| own.is_empty() && known.iter().any(|it| it == uptime)));
+    let available = protocols_with(results, AVAILABILITY);
+    own.retain(|figure| available <= 1 || protocols_with(results, figure) >= available);
+    own.extend(Some(AVAILABILITY).filter(|_| own.is_empty() && available > 0));
     own.into_iter().map(str::to_owned).collect()
 }
 
@@ -225,15 +286,12 @@ pub(in crate::report::sweep) fn featured_and_rest<'a>(
             (values(chart).is_empty(), !design.metrics.is_empty() && place(chart).is_none())
         });
         featured = featured.min(all.iter().filter(|chart| !values(chart).is_empty()).count().max(1));
-    } else if design.application.is_some() || design.has_turns() {
+    } else if design.application.is_some() {
         // Its charts are already in order.
         featured = if design.metrics.is_empty() { featured } else { all.len() };
-    } else if design.metrics.is_empty() {
-        // A chart in which nothing changes says least.
-        all.sort_by_cached_key(|chart| {
-            let (figure, values) = (&chart.drawn.figure, values(chart));
-            (!is_violation(figure) && values.is_sorted() && values.iter().rev().is_sorted(), rank(figure))
-        });
+    } else if design.metrics.is_empty() || design.has_turns() {
+        // These are in order too, and few.
+        featured = all.len();
     } else {
         // Violations and the main figure of each name come first, then the other parts of distributions.
         let main = |name: &String| {

@@ -5,13 +5,15 @@ use crate::report::sweep::words::{axis_words, protocol_among};
 use crate::sweep::chart_spec::Kind;
 
 /// The question for each metric of the built-in protocols that has a short one.
-const QUESTIONS: [(&str, &str); 45] = [
+const QUESTIONS: [(&str, &str); 48] = [
+    ("aborted", "How many transactions abort?"),
     ("attempts_per_request", "How many attempts does a request take?"),
     ("availability", "How many operations are answered in time?"),
     ("blocked", "How many transactions block?"),
     ("blocked_per_transaction", "How long is a transaction blocked on average?"),
     ("blocked_time", "How long does a participant stay blocked?"),
     ("blocked_until_restart", "How many transactions block until their coordinator is back?"),
+    ("committed", "How many transactions commit?"),
     ("decision_time", "How soon is a value chosen?"),
     ("deleted_reads", "How many reads return a deleted value?"),
     ("detection_time", "How soon is a crash detected?"),
@@ -38,6 +40,7 @@ const QUESTIONS: [(&str, &str); 45] = [
     ("mistakes", "How often is a running node suspected?"),
     ("news_delay", "How soon does a node receive an update?"),
     ("outage", "How long does an outage last?"),
+    ("query_accuracy", "How much of the time is the detector right?"),
     ("recovery", "How soon does the system recover after faults end?"),
     ("residue", "How many nodes never receive an update?"),
     ("response_time", "How long do requests take?"),

@@ -6,15 +6,17 @@ use seedstorm_base::time::Span;
 use seedstorm_model::fault::FaultKind;
 
 /// The time between faults that turns them off.
-pub(crate) const NEVER: &str = "never";
+pub const NEVER: &str = "never";
 
 /// Whether a name under `faults` is that of a kind of fault.
-pub(super) fn is_random(kind: &str) -> bool {
+#[must_use]
+pub fn is_random(kind: &str) -> bool {
     FaultKind::ALL.iter().any(|known| known.name() == kind)
 }
 
 /// The kinds of random fault that a scenario states.
-pub(crate) fn random_faults(scenario: &Value) -> Vec<&'static str> {
+#[must_use]
+pub fn random_faults(scenario: &Value) -> Vec<&'static str> {
     let faults = &scenario["faults"];
     let sections = || faults["also"].as_array().into_iter().flatten().chain([faults]);
     let kinds = FaultKind::ALL.iter().map(|kind| kind.name());
@@ -22,7 +24,8 @@ pub(crate) fn random_faults(scenario: &Value) -> Vec<&'static str> {
 }
 
 /// Whether this value of a fault's `every` means that there is no such fault.
-pub(crate) fn is_never(every: &Value) -> bool {
+#[must_use]
+pub fn is_never(every: &Value) -> bool {
     every.is_null() || every == NEVER || every == 0 || every.as_str().is_some_and(|it| it.parse() == Ok(Span::ZERO))
 }
 
@@ -46,7 +49,7 @@ pub(super) fn required(kind: &str) -> Vec<(&'static str, Value)> {
 }
 
 /// Adds what this kind of fault lacks, and returns a sentence about that. A fault that never happens is removed.
-pub(super) fn complete(scenario: &mut Value, kind: &str) -> Option<String> {
+pub fn complete(scenario: &mut Value, kind: &str) -> Option<String> {
     let fault = scenario.get_mut("faults")?.get_mut(kind)?.as_object_mut()?;
     if fault.get("every").is_some_and(is_never) {
         remove(scenario, kind);

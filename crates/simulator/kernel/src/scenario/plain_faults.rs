@@ -1,19 +1,21 @@
-//! The four faults that have plain names, and the settings of a scenario that they stand for.
+//! The four faults that have plain names, and the settings of a scenario that they stand for. `--set`, `--vary` and the
+//! section `faults` of a file accept these names.
 
 use serde_json::{Value, json};
 
+use super::ScenarioError;
 use super::fault_defaults::{remove, required};
-use super::values::text_of;
+use super::nodes::Nodes;
+use super::setting::{get, set, text_of};
 use seedstorm_base::distribution::Distribution;
 use seedstorm_base::json;
 use seedstorm_base::rng::Ratio;
 use seedstorm_base::suggest::closest_name;
 use seedstorm_base::time::Span;
-use seedstorm_kernel::scenario::setting::set;
 
 /// A fault that one value describes. Zero means that there is no such fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum PlainFault {
+pub enum PlainFault {
     /// Crashes per minute.
     Crashes,
     /// Partitions per minute.
@@ -30,14 +32,18 @@ const MINUTE: Span = Span::secs(60);
 const LOWEST_RATE: f64 = 2e-6;
 
 impl PlainFault {
-    pub(crate) const ALL: [Self; 4] = [Self::Crashes, Self::Partitions, Self::Loss, Self::Delay];
+    /// All four faults.
+    pub const ALL: [Self; 4] = [Self::Crashes, Self::Partitions, Self::Loss, Self::Delay];
 
-    pub(crate) fn named(name: &str) -> Option<Self> {
+    /// The fault with this name.
+    #[must_use]
+    pub fn named(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|fault| fault.name() == name)
     }
 
     /// The fault that a user probably means by another word.
-    pub(crate) fn meant_by(word: &str) -> Option<Self> {
+    #[must_use]
+    pub fn meant_by(word: &str) -> Option<Self> {
         match word {
             "latency" | "lag" => Some(Self::Delay),
             "drop" | "drops" => Some(Self::Loss),
@@ -45,7 +51,9 @@ impl PlainFault {
         }
     }
 
-    pub(crate) fn name(self) -> &'static str {
+    /// Its name in options and files.
+    #[must_use]
+    pub fn name(self) -> &'static str {
         match self {
             Self::Crashes => "crashes",
             Self::Partitions => "partitions",
@@ -55,7 +63,8 @@ impl PlainFault {
     }
 
     /// The setting that its value becomes.
-    pub(crate) fn path(self) -> &'static str {
+    #[must_use]
+    pub fn path(self) -> &'static str {
         match self {
             Self::Crashes => "faults.crash.every",
             Self::Partitions => "faults.partition.every",
@@ -65,7 +74,8 @@ impl PlainFault {
     }
 
     /// The kind of random fault that it replaces.
-    pub(crate) fn kind(self) -> &'static str {
+    #[must_use]
+    pub fn kind(self) -> &'static str {
         match self {
             Self::Crashes => "crash",
             Self::Partitions => "partition",
@@ -77,7 +87,7 @@ impl PlainFault {
     ///
     /// # Errors
     /// It is no value of this fault.
-    pub(crate) fn spelled(self, value: &Value) -> Result<Value, String> {
+    pub fn spelled(self, value: &Value) -> Result<Value, String> {
         let text = text_of(value);
         let (spelled, expected) = match self {
             Self::Crashes | Self::Partitions => {
@@ -93,13 +103,17 @@ impl PlainFault {
     }
 
     /// The mean time from the start of one fault to the start of the next, if this value is a rate above zero.
-    pub(crate) fn interval(self, value: &Value) -> Option<Span> {
+    #[must_use]
+    pub fn interval(self, value: &Value) -> Option<Span> {
         let rate = self.spelled(value).ok()?.as_f64().filter(|&rate| rate > 0.0)?;
         Some(Span((MINUTE.0 as f64 / rate).round() as u64))
     }
 
     /// Gives a scenario this fault instead of its own of the kind. Returns what the value means, unless it is zero.
-    pub(super) fn apply(self, scenario: &mut Value, value: &Value) -> Result<Option<String>, String> {
+    ///
+    /// # Errors
+    /// It is no value of this fault, or the faults last too long for this rate.
+    pub fn apply(self, scenario: &mut Value, value: &Value) -> Result<Option<String>, String> {
         let (value, kind) = (self.spelled(value)?, self.kind());
         let (stated, has_swarm) = (scenario["faults"][kind].clone(), scenario["faults"]["swarm"] == true);
         let delay: Span = text_of(&value).parse().unwrap_or_default();
@@ -116,7 +130,7 @@ impl PlainFault {
                 json!({ "every": "1us", "lasts": "8760h", "by": value, "shapes": ["all"] }),
                 "added to the latency of each message between nodes, until the faults stop".to_owned(),
             ),
-            (_, Some(interval)) => self.at_rate(stated, interval)?,
+            (_, Some(interval)) => self.at_rate(scenario, stated, interval)?,
             (_, None) => return Ok(None),
         };
         set(scenario, &format!("faults.{kind}"), fault)?;
@@ -127,30 +141,105 @@ impl PlainFault {
         Ok(Some(format!("{}: {meaning}{period}", self.name())))
     }
 
-    /// The fault that begins once in this interval, and what it does. It keeps the targets and the durations of the
-    /// stated one.
-    fn at_rate(self, stated: Value, interval: Span) -> Result<(Value, String), String> {
+    /// The fault that begins once in this interval, and what it does. It keeps the other settings of the stated one.
+    fn at_rate(self, scenario: &Value, stated: Value, interval: Span) -> Result<(Value, String), String> {
         let is_drawn_whole = stated.get("one_of").is_some();
         let mut fault = stated.as_object().filter(|_| !is_drawn_whole).cloned().unwrap_or_default();
-        fault.retain(|field, _| field != "per" && field != "after");
-        let (field, usual) = required(self.kind()).pop().unwrap_or_default();
+        let is_spread = fault.get("per").is_some_and(|per| per == "node" || per == "spread");
+        let (field, mut usual) = required(self.kind()).pop().unwrap_or_default();
+        let path = format!("faults.{}.{field}", self.kind());
+        let mean_of = |lasts: &Value| match json::from_value::<Distribution>(lasts) {
+            Ok(lasts) => Ok(lasts.mean()),
+            Err(error) => Err(format!("{path}: {error}")),
+        };
+        // The default duration gives way to a rate that leaves no room for it.
+        let nodes = json::from_value::<Nodes>(&scenario["nodes"]).map_or(1, |nodes| nodes.total());
+        let room = if is_spread { interval.times(nodes.max(1)) } else { interval };
+        if room <= mean_of(&usual)? {
+            usual = json!(["0ms", room]);
+        }
         // The rate depends on the mean duration, so that must not be drawn for each seed.
         let own = fault.get(field).filter(|own| own.get("one_of").is_none() && own.get("between").is_none());
+        let default = if own.is_none() { format!("; {path} is {usual}") } else { String::new() };
         let lasts = own.cloned().unwrap_or(usual);
-        let path = format!("faults.{}.{field}", self.kind());
-        let mean = mean(&json::from_value(&lasts).map_err(|error| format!("{path}: {error}"))?);
-        if interval <= mean {
+        let mean = mean_of(&lasts)?;
+        let how = if is_spread {
+            fault.extend([("every".to_owned(), json!(interval)), ("per".to_owned(), json!("spread"))]);
+            let nodes = fault.get("who").map_or_else(String::new, |who| format!(" of {}", text_of(who)));
+            format!("per minute in the whole cluster, independently for each node{nodes}")
+        } else if interval > mean {
+            fault.insert("every".to_owned(), json!(interval - mean));
+            let target = fault.get("who").map_or_else(|| "a random node".to_owned(), text_of);
+            format!("per minute, one at a time, at {target}")
+        } else {
             return Err(format!(
                 "they come one at a time and last {mean} on average, so fewer than {} fit into a minute; shorten them \
                  with --set {path}=10ms",
                 MINUTE.0.div_ceil(mean.0.max(1))
             ));
-        }
-        let target = fault.get("who").map_or_else(|| "a random node".to_owned(), text_of);
-        let meaning = format!("per minute, one at a time, at {target}; {path} is {lasts}");
-        fault.extend([("every".to_owned(), json!(interval - mean)), (field.to_owned(), lasts)]);
-        Ok((fault.into(), meaning))
+        };
+        fault.insert(field.to_owned(), lasts);
+        Ok((fault.into(), how + &default))
     }
+}
+
+/// The short name of the time for which a crashed node stays down.
+pub const REPAIR: &str = "repair";
+
+/// The setting that [`REPAIR`] stands for.
+pub const REPAIR_PATH: &str = "faults.crash.down";
+
+/// Whether the section `faults` of a scenario uses a plain name. `loss` and `delay` are also kinds of random fault,
+/// whose settings are objects.
+pub(super) fn are_stated(scenario: &Value) -> bool {
+    let faults = &scenario["faults"];
+    !faults[REPAIR].is_null() || PlainFault::ALL.iter().any(|fault| is_plain(&faults[fault.name()]))
+}
+
+fn is_plain(value: &Value) -> bool {
+    value.is_number() || value.is_string()
+}
+
+/// Removes the plain names from the section `faults`, and returns the faults that they stand for. A repair time becomes
+/// its setting at once.
+///
+/// # Errors
+/// The repair time contradicts another setting.
+pub fn take_stated(scenario: &mut Value) -> Result<Vec<(PlainFault, Value)>, ScenarioError> {
+    let Some(faults) = scenario.get_mut("faults").and_then(Value::as_object_mut) else { return Ok(Vec::new()) };
+    let mut stated = Vec::new();
+    for fault in PlainFault::ALL {
+        if faults.get(fault.name()).is_some_and(is_plain) {
+            stated.extend(faults.remove(fault.name()).map(|value| (fault, value)));
+        }
+    }
+    if let Some(repair) = faults.remove(REPAIR) {
+        let refuse = |why: String| ScenarioError::new(format!("faults.{REPAIR}"), why);
+        if !scenario["faults"]["crash"]["down"].is_null() {
+            return Err(refuse(format!("{REPAIR_PATH} is the same setting; remove one of them")));
+        }
+        json::from_value::<Distribution>(&repair).map_err(|error| refuse(error.to_string()))?;
+        if scenario["faults"]["crash"].is_null() && stated.iter().all(|(fault, _)| *fault != PlainFault::Crashes) {
+            return Err(refuse(r#"no node crashes; add a rate, such as "crashes": 10"#.to_owned()));
+        }
+        set(scenario, REPAIR_PATH, repair).map_err(refuse)?;
+    }
+    for (fault, value) in &stated {
+        let refuse = |why: String| ScenarioError::new(format!("faults.{}", fault.name()), why);
+        fault.spelled(value).map_err(refuse)?;
+        if get(scenario, fault.path()).is_some() {
+            return Err(refuse(format!("{} is the same setting; remove one of them", fault.path())));
+        }
+    }
+    Ok(stated)
+}
+
+/// Replaces the plain names in the section `faults` with the settings that they stand for.
+pub(super) fn expand(scenario: &mut Value) -> Result<(), ScenarioError> {
+    for (fault, value) in take_stated(scenario)? {
+        fault.apply(scenario, &value).map_err(|why| ScenarioError::new(format!("faults.{}", fault.name()), why))?;
+    }
+    Ok(())
 }
 
 fn is_application(scenario: &Value) -> bool {
@@ -170,17 +259,9 @@ fn lengthen_latency(scenario: &mut Value, by: Span) -> bool {
     true
 }
 
-/// The mean of a distribution, from evenly spaced samples and in whole milliseconds if it is longer than ten.
-fn mean(lasts: &Distribution) -> Span {
-    const SAMPLES: u64 = 1_000;
-    let samples = (0..SAMPLES).map(|n| lasts.sample(u64::MAX / (2 * SAMPLES) * (2 * n + 1)).0 as f64);
-    let mean = samples.sum::<f64>() / SAMPLES as f64;
-    let unit = if mean > 1e7 { 1e6 } else { 1.0 };
-    Span(((mean / unit).round() * unit) as u64)
-}
-
 /// The links to which `network.loss` applies in this scenario.
-pub(crate) fn lossy_links(scenario: &Value) -> &'static str {
+#[must_use]
+pub fn lossy_links(scenario: &Value) -> &'static str {
     match scenario["network"]["loss_on"].as_str() {
         Some("nodes") => "only between nodes",
         Some("clients") => "only between clients and nodes",
