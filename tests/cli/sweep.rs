@@ -1,9 +1,12 @@
 //! Tests of `sweep`.
 
 mod baseline;
+mod closed_forms;
+mod corrected;
 mod faults;
 mod input;
 mod meaning;
+mod names;
 mod page;
 mod resumed;
 mod shipped;
@@ -46,7 +49,7 @@ fn a_sweep_writes_cells_charts_and_a_page() {
     for part in [
         "varies network.loss and nodes in the scenario",
         "grid # cells (# values of network.loss × # values of nodes), # runs",
-        "uptime",
+        "availability latency, p#",
     ] {
         assert!(report.contains(part), "{report}");
     }

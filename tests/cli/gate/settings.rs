@@ -30,3 +30,35 @@ fn a_run_has_the_stated_loss_despite_its_swarm_and_its_report_repeats_it() {
     let said = lab.run(&[&command[..], &["--until", "100ms", "--node", "n2"]].concat());
     assert!(said.code == 0 && said.out.contains("STOPPED at 100ms") && said.out.contains("n2"), "{}", said.out);
 }
+
+#[test]
+fn choices_of_a_bug_hunt_give_way_to_a_setting_but_those_of_a_file_do_not() {
+    let lab = Sandbox::new();
+    for (protocol, setting) in
+        [("raft", "params.heartbeat=50ms"), ("heartbeat", "nodes=9"), ("heartbeat", "timeout=1s")]
+    {
+        let said = lab.run(&["run", protocol, "--set", setting]);
+        assert!(said.code == 0 && said.err.contains("are left out, to fit the given settings"), "{}", said.err);
+    }
+    lab.write("own.json", r#"{ "seedstorm": 1, "protocol": "raft", "params": { "election_timeout": ["30ms", "90ms"], "heartbeat": "8ms" } }"#);
+    let said = lab.run(&["run", "own.json", "--set", "interval=50ms"]);
+    let names_both = said.err.contains("with --set interval=50ms") && said.err.contains("election timeout (30ms)");
+    assert!(said.code == 2 && names_both, "{}", said.err);
+}
+
+#[test]
+fn a_file_may_use_the_names_of_set() {
+    let lab = Sandbox::new();
+    let file = |faults| {
+        format!(
+            r#"{{ "seedstorm": 1, "protocol": "paxos", "workload": {{ "clients": 1, "ops": 5 }}, "faults": {faults} }}"#
+        )
+    };
+    lab.write("named.json", &file(r#"{ "crashes": 10, "partitions": 5, "loss": "5%" }"#));
+    lab.write("calm.json", &file("{}"));
+    let named = lab.run(&["run", "named.json", "--seed", "1", "--json"]).json();
+    let options = ["--set", "crashes=10", "--set", "partitions=5", "--set", "loss=5%", "--seed", "1", "--json"];
+    let set = lab.run(&[&["run", "calm.json"], &options[..]].concat()).json();
+    assert!(named["outcome"]["counters"]["lost"].as_u64() > Some(0));
+    assert_eq!(named["outcome"]["digest"], set["outcome"]["digest"]);
+}

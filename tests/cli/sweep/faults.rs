@@ -30,10 +30,10 @@ fn more_crashes_cost_a_calm_cluster_its_uptime() {
 
 #[test]
 fn without_axes_each_fault_takes_its_turn_and_flat_curves_are_explained() {
-    let said = sweep(&Sandbox::new(), "heartbeat --set nodes=3 --seeds 4");
+    let said = sweep(&Sandbox::new(), "heartbeat --set nodes=3 --seeds 20");
     for part in [
-        "25 cells (one fault at a time), 100 runs, with nodes=3",
-        "crashes: per minute, one at a time, at a random node; faults.crash.down is",
+        "25 cells (one fault at a time), 500 runs, with nodes=3",
+        "crashes: per minute in the whole cluster, independently for each node; faults.crash.down is",
         "partitions 30",
         "delay 400ms",
         "the curve of detection time over crashes is flat within its intervals: it depends on the detector's timeouts",
@@ -100,11 +100,11 @@ fn near_misses_lead_to_the_right_word() {
     for (option, hint) in [
         ("--vary crash=0..30", "did you mean crashes or faults.crash?"),
         ("--vary latency=1ms,5ms", "did you mean delay or network.latency?"),
-        ("--vary latency=0ms..50ms", "did you mean delay?"),
+        ("--vary latency=0ms..50ms", "did you mean delay or"),
         ("--set partition=3", "--set partition: scenarios have no such setting; did you mean partitions"),
         ("--vary delay=10,20", "delay: expected a duration, such as 20ms, found 10"),
         ("--vary loss=1%,2% --vary network.loss=3%", "another axis already changes loss"),
-        ("--vary crashes=0..200", "fewer than 120 fit into a minute"),
+        ("--vary crashes=0..400 --set repair=1s", "fewer than 300 fit into a minute of 5 nodes"),
     ] {
         let said = sweep(&lab, &format!("paxos {option}"));
         assert!(said.code == 2 && said.err.contains(hint), "{option}: {}", said.err);

@@ -60,7 +60,6 @@ fn invalid_input_is_rejected_with_a_hint() {
         ("lossy.json --vary network.loss=20%..0%/2%", "the range is empty"),
         ("lossy.json --vary network.loss=", "no values at all"),
         ("lossy.json --vary network.loss", "expected a setting and its values"),
-        ("lossy.json --vary network.loss=0%..20%", "the step is missing; give one, such as 0%..20%/2%"),
         ("lossy.json --vary network.loss=1%,2ms", "network.loss: with network.loss=2ms"),
         ("lossy.json --vary nodes=0,3", "with nodes=0"),
         ("lossy.json --vary nodes=3 --vary nodes=5", "two axes change this setting"),

@@ -2,6 +2,8 @@ use serde_json::json;
 
 use super::*;
 use seedstorm_base::rng::Seed;
+use seedstorm_built_in::BUILT_IN;
+use seedstorm_campaign::runner::runner_for;
 use seedstorm_kernel::scenario::Document;
 use seedstorm_model::fault::FaultKind;
 
@@ -68,7 +70,10 @@ fn invalid_values_say_what_is_expected() {
     assert_eq!(refused("delay", "20"), "delay: expected a duration, such as 20ms, found 20");
     assert_eq!(refused("loss", "130%"), "loss: expected a percentage, such as 10%, found 130%");
     assert!(refused("crashes", "-1").contains("expected a number") && refused("crashes", "1e-99").contains("expected"));
-    assert!(refused("crashes", "120").contains("fewer than 120 fit into a minute"));
+    let too_long = changed(json!({}), &[("crashes", "60"), ("repair", "1s")]).unwrap_err();
+    assert!(too_long.contains("fewer than 60 fit into a minute"), "{too_long}");
+    let (shortened, _) = changed(json!({}), &[("crashes", "120")]).unwrap();
+    assert_eq!(shortened["faults"]["crash"], json!({ "every": "250ms", "down": ["0ms", "500ms"] }));
 }
 
 #[test]
@@ -100,4 +105,78 @@ fn lists_and_objects_need_no_quotes() {
     assert_eq!(parse_value("[1ms, 10ms]"), Ok(json!(["1ms", "10ms"])));
     assert_eq!(parse_value("{ring: 2, who: {role: leader}}"), Ok(json!({ "ring": 2, "who": { "role": "leader" } })));
     assert!(parse_value("[1ms").unwrap_err().contains("this is not JSON"));
+}
+
+#[test]
+fn the_crashes_of_a_sweep_are_independent_unless_the_user_says_otherwise() {
+    let crash = |scenario: Value, changes: Value, crashes| {
+        let (mut scenario, changes) = (scenario, changes.as_object().unwrap().iter().collect::<Vec<_>>());
+        apply(&mut scenario, &changes, crashes).unwrap();
+        ["per", "every", "strike"].map(|field| scenario["faults"]["crash"][field].as_str().unwrap_or("-").to_owned())
+    };
+    let (rate, per) = (|| json!({ "crashes": 30 }), |per| json!({ "crashes": 30, "faults.crash.per": per }));
+    assert_eq!(crash(json!({}), rate(), Crashes::Independent), ["spread", "2s", "between"]);
+    assert_eq!(crash(json!({ "faults": rate() }), json!({}), Crashes::Independent), ["spread", "2s", "between"]);
+    assert_eq!(crash(json!({}), per("cluster"), Crashes::Independent), ["cluster", "1.5s", "between"]);
+    assert_eq!(crash(json!({}), per("node"), Crashes::OneAtATime), ["spread", "2s", "-"]);
+    assert_eq!(crash(json!({}), per("node"), Crashes::AlwaysOneAtATime), ["-", "1.5s", "-"]);
+    let aimed = json!({ "faults": { "crash": { "every": "1s", "who": { "role": "leader" }, "strike": "inside" } } });
+    assert_eq!(crash(aimed, rate(), Crashes::Independent), ["-", "1.5s", "inside"]);
+}
+
+#[test]
+fn a_file_with_plain_names_runs_as_with_set() {
+    let resolved = |scenario: &Value| Document::parse(&scenario.to_string())?.resolve(Seed(0));
+    let with = |faults: Value| json!({ "seedstorm": 1, "protocol": "any", "faults": faults });
+    let file = with(json!({ "crashes": 10, "repair": "2s", "partitions": 5, "loss": "5%", "delay": "1ms" }));
+    let changes = [("crashes", "10"), ("repair", "2s"), ("partitions", "5"), ("loss", "5%"), ("delay", "1ms")];
+    assert_eq!(resolved(&file).unwrap(), resolved(&changed(with(json!({})), &changes).unwrap().0).unwrap());
+    let (replaced, _) = changed(file, &[("crashes", "0"), ("network.loss", "1%")]).unwrap();
+    assert_eq!((&replaced["faults"]["crash"], &replaced["network"]["loss"]), (&Value::Null, &json!("1%")));
+    for (faults, why) in [
+        (json!({ "crashes": "often" }), "faults.crashes: expected a number per minute"),
+        (json!({ "crashes": 1, "crash": { "every": "1s" } }), "faults.crash.every is the same setting"),
+        (json!({ "repair": "1s" }), "no node crashes"),
+    ] {
+        let error = resolved(&with(faults)).unwrap_err().to_string();
+        assert!(error.contains(why), "{error}");
+    }
+}
+
+#[test]
+fn short_names_and_short_values_depend_on_the_protocol() {
+    let of = |protocol: &str, name, value| changed(json!({ "protocol": protocol }), &[(name, value)]).unwrap().0;
+    assert_eq!(of("raft", "timeout", "200ms")["params"], json!({ "election_timeout": ["200ms", "400ms"] }));
+    assert_eq!(of("two_phase", "timeout", "200ms")["params"], json!({ "timeout": "200ms" }));
+    assert_eq!(of("own", "interval", "1s")["params"], json!({ "interval": "1s" }));
+    assert_eq!(of("heartbeat", "timeout", "1s")["params"], json!({ "detector": { "passive": { "shift": "1s" } } }));
+    assert_eq!(of("two_phase", "nodes", "5")["nodes"], json!({ "coordinator": 1, "participant": 4 }));
+    assert_eq!(of("ring", "nodes", "5")["nodes"], json!({ "monitor": 3, "member": 5 }));
+    assert_eq!(of("raft", "nodes", "5")["nodes"], 5);
+    let open = |one_of: Value| json!({ "protocol": "heartbeat", "params": { "detector": { "one_of": one_of } } });
+    let (scenario, _) = changed(open(json!([{ "active": {} }, { "swim": {} }])), &[("interval", "1s")]).unwrap();
+    assert_eq!(scenario, open(json!([{ "active": { "every": "1s" } }, { "swim": { "period": "1s" } }])));
+}
+
+#[test]
+fn only_what_seedstorm_has_chosen_gives_way() {
+    let adapted = |params: Value, is_built_in, changes: Value| {
+        let changes: Vec<_> = changes.as_object().unwrap().iter().collect();
+        let check = |scenario: &Value| {
+            let mut scenario = scenario.clone();
+            apply(&mut scenario, &changes, Crashes::OneAtATime).unwrap();
+            runner_for(BUILT_IN, &Document::parse(&scenario.to_string())?).map(drop)
+        };
+        let mut scenario = json!({ "seedstorm": 1, "protocol": "raft", "params": params });
+        give_way(&mut scenario, is_built_in, &changes, &check);
+        (scenario["params"]["election_timeout"].clone(), check(&scenario).is_ok())
+    };
+    let (short, long) = (json!(["30ms", "90ms"]), json!(["100ms", "200ms"]));
+    let hunt = || json!({ "election_timeout": { "one_of": [short, long] }, "heartbeat": "8ms" });
+    let interval = |time| json!({ "params.heartbeat": time });
+    assert_eq!(adapted(hunt(), true, interval("50ms")), (json!({ "one_of": [long] }), true));
+    assert_eq!(adapted(hunt(), true, interval("1s")), (json!(["3s", "6s"]), true));
+    assert_eq!(adapted(hunt(), false, interval("50ms")), (json!({ "one_of": [short, long] }), false));
+    assert_eq!(adapted(json!({}), false, interval("1s")), (json!(["3s", "6s"]), true));
+    assert_eq!(adapted(json!({}), true, json!({ "interval": "1s", "timeout": "1s" })), (Value::Null, false));
 }

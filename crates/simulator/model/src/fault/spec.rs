@@ -302,7 +302,8 @@ macro_rules! spec {
         pub struct $name {
             /// Mean time from the end of one fault to the start of the next (exponentially distributed).
             pub every: Span,
-            /// Whether the whole cluster has one sequence of these faults, or each node has its own.
+            /// Whether the whole cluster has one sequence of these faults, or each node has its own. With `"spread"`,
+            /// each node has its own, and `every` is the time between two starts in the whole cluster.
             #[serde(default, skip_serializing_if = "Per::is_cluster")]
             pub per: Per,
             /// The nodes that the fault hits. For a network fault, the node around which the links are chosen.

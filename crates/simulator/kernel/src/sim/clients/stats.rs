@@ -141,7 +141,7 @@ impl ClientStats {
         let longest = self.waits().map(|wait| wait.length()).max().unwrap_or_default();
         let outages = self.service.outages([start, observed]);
         let whole = observed.since(start);
-        let unanswered = self.unanswered.iter().filter(|wait| wait.due >= start).count();
+        let unanswered = due as usize - latencies.len();
         let answers = self.answers.iter().filter(|answer| answer.wait.due >= start);
         let service_times = answers.map(|answer| answer.wait.ended.since(answer.invoked)).collect();
         let served = |outages: &Waits| {

@@ -29,8 +29,8 @@ pub struct Availability {
     pub fail: u64,
     /// Operations with an unknown outcome.
     pub info: u64,
-    /// The time from the instant at which an operation was due to its answer. Operations without an answer count as
-    /// longer than all others.
+    /// The time from the instant at which an operation was due to its answer, for the operations of
+    /// [`due`](Self::due). Those without an answer count as longer than all others.
     pub latency: Waits,
     /// The time from the first attempt of an answered operation to its answer.
     pub service_time: Waits,

@@ -185,6 +185,18 @@ fn rates_are_as_stated() {
 }
 
 #[test]
+fn spread_faults_have_the_rate_of_the_whole_cluster_and_overlap() {
+    let crashes = |every: &str| json!({ "crash": { "every": every, "down": "3s", "per": "spread" } });
+    let plans: Vec<FaultPlan> = (0..200).map(|seed| Setting::new().draw(seed, crashes("2s"))).collect();
+    let per_minute = plans.iter().map(|plan| plan.timeline.len()).sum::<usize>() as f64 / 200.0;
+    assert!((29.0..31.5).contains(&per_minute), "{per_minute}");
+    let overlap = |pair: &[FaultEntry]| pair[1].at < pair[0].at.map(|at| at + Span::secs(3));
+    assert!(plans[0].timeline.windows(2).any(overlap));
+    let refused = faults(crashes("400ms")).check(&Setting::new().context()).unwrap_err();
+    assert!(refused.message.contains("fewer than 140 fit into a minute of 7 nodes"), "{refused:?}");
+}
+
+#[test]
 fn entries_of_one_process_do_not_overlap() {
     let plan = Setting::new().draw(2, json!({ "pause": { "every": "1s", "lasts": ["0s", "5s"] } }));
     for pair in plan.timeline.windows(2) {
