@@ -196,6 +196,8 @@ pub struct Sim<P: Process, C: Properties<P>, W: Workload<P>> {
     tracer: Option<Tracer>,
     /// Set only while a run is repeated to explain its violation.
     recorder: Option<Box<RunRecorder<P>>>,
+    /// See [`freeze_at_violation`](Self::freeze_at_violation).
+    freezes_at_violation: bool,
     /// The first event whose records the tracer gets in full.
     details_from: u64,
     /// Nodes with new trace records since the last call of `touched`; `None` before the first call.
@@ -271,6 +273,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             service_rng_key: service_rng_key(plan.seeds.node),
             tracer: None,
             recorder: None,
+            freezes_at_violation: false,
             details_from: 0,
             touched: None,
             message_counter: None,

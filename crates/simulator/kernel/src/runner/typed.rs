@@ -264,7 +264,11 @@ impl<P: Protocol> TypedScenario for ProtocolSetup<P> {
         if const { <P::Node as Process>::HAS_SOCKETS || <P::Node as Process>::IS_OPAQUE } {
             return None;
         }
-        let sim = Self::for_plan(self.settings.info, scenario, plan).ok()?.into_sim(scenario, plan.clone()).ok()?;
+        let mut sim = Self::for_plan(self.settings.info, scenario, plan).ok()?.into_sim(scenario, plan.clone()).ok()?;
+        // If violations are counted, the view must follow the run beyond them.
+        if scenario.on_violation != OnViolation::Count {
+            sim.freeze_at_violation();
+        }
         Some(Box::new(Viewed::<P> { sim, has_faults: None }))
     }
 }

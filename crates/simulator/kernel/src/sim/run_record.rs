@@ -28,12 +28,24 @@ fn push_bounded<T>(list: &mut Vec<T>, item: T) {
 }
 
 impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
+    /// Keeps the nodes as the turn that violates a property leaves them. Otherwise the rest of the event may hide the
+    /// violation: a node that resumes handles all its waiting inputs, and a crash may strike within the turn. This
+    /// changes the digest, so it is only for a run that is repeated up to its violation, to show it.
+    pub(crate) fn freeze_at_violation(&mut self) {
+        self.freezes_at_violation = true;
+    }
+
+    pub(super) fn is_frozen(&self) -> bool {
+        self.freezes_at_violation && self.violation().is_some()
+    }
+
     /// Runs up to a violation that an earlier run of the same plan had. Returns `None` if it is stopped before, or if
     /// a nondeterministic protocol has another violation this time.
     pub(crate) fn record_until(&mut self, violation: &Violation, is_stopped: &dyn Fn() -> bool) -> Option<()> {
         let nodes = violation.evidence.nodes.iter().copied().collect();
         self.recorder =
             Some(Box::new(RunRecorder { nodes, facts: Vec::new(), events: Vec::new(), messages: Vec::new() }));
+        self.freeze_at_violation();
         // A property of the clients' history is checked only at the end, but names an earlier instant.
         while self.violation().is_none() && self.step_until(violation.at) {
             if is_stopped() {

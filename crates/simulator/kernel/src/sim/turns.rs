@@ -361,8 +361,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     }
 
     fn next_waiting(&mut self, node: NodeId) -> Option<Waiting<P>> {
+        let is_frozen = self.is_frozen();
         let cold = self.nodes.0[node.index()].cold.as_mut()?;
-        if cold.is_ready() { cold.inbox.pop_front() } else { None }
+        if cold.is_ready() && !is_frozen { cold.inbox.pop_front() } else { None }
     }
 
     /// Releases the effects in the outbox, up to the first barrier, crash or pause. All kinds of turns share this
@@ -391,7 +392,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     fn is_stopped_before_effect(&mut self, node: NodeId) -> bool {
         let at_end = self.outbox.effects.is_empty();
         let is_stopped = self.apply_due_faults(node, at_end);
-        if !is_stopped && !at_end {
+        if !is_stopped && !at_end && !self.is_frozen() {
             self.nodes.0[node.index()].cold().due_in_turn.iter_mut().for_each(|(left, _)| *left -= 1);
         }
         is_stopped

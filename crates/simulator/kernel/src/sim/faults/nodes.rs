@@ -99,6 +99,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     /// of the turn. If a pause and a crash are due at the same place, the pause comes first. Returns whether the turn
     /// must stop for now.
     pub(in crate::sim) fn apply_due_faults(&mut self, node: NodeId, at_end: bool) -> bool {
+        if self.is_frozen() {
+            return false;
+        }
         let strikes = &self.nodes.0[node.index()].cold().due_in_turn;
         let due: Vec<u32> = strikes.iter().filter(|(left, _)| at_end || *left == 0).map(|&(_, entry)| entry).collect();
         let (pauses, crashes): (Vec<u32>, Vec<u32>) =
