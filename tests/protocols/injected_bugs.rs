@@ -10,6 +10,7 @@ mod commitment;
 mod coordination;
 mod explanations;
 mod heartbeat;
+mod marks;
 mod multi_paxos;
 mod paxos;
 mod primary_backup;

@@ -8,7 +8,7 @@ use std::fmt::Debug;
 use serde::{Deserialize, Serialize};
 
 use crate::process::Process;
-use crate::property::{ClusterView, EventContext, Violation, WorldEvent};
+use crate::property::{ClusterView, EventContext, Evidence, Violation, WorldEvent};
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_history::operations::History;
@@ -83,6 +83,8 @@ pub struct Explanation {
     sentences: Vec<Sentence>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     table: Option<StateTable>,
+    #[serde(skip)]
+    subject: Option<Box<Evidence>>,
 }
 
 /// A sentence of an explanation.
@@ -121,6 +123,18 @@ impl Explanation {
     /// Sets the table that follows the sentences.
     pub fn set_table(&mut self, table: StateTable) {
         self.table = Some(table);
+    }
+
+    /// Says which nodes and values the story is about, if the evidence names others or none. The cluster view then
+    /// gets these in place of the evidence, so that it marks what the story tells.
+    pub fn set_subject(&mut self, subject: Evidence) {
+        self.subject = Some(Box::new(subject));
+    }
+
+    /// The violation with the [subject](Self::set_subject) of the story as its evidence, if there is one.
+    #[must_use]
+    pub fn as_told(&self, violation: &Violation) -> Violation {
+        Violation { evidence: self.subject.as_deref().unwrap_or(&violation.evidence).clone(), ..violation.clone() }
     }
 
     /// The sentences, in the order in which reports show them.

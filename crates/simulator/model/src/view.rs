@@ -22,7 +22,8 @@ pub struct ViewedNode<'a, P: Process> {
     pub config: &'a P::Config,
     /// All nodes at the same instant.
     pub nodes: ClusterView<'a, P>,
-    /// The violation that the run has, at this instant or at another one.
+    /// The violation that the run has, at this instant or at another one. If its story has a
+    /// [subject](crate::explain::Explanation::set_subject), that is its evidence.
     pub violation: Option<&'a Violation>,
 }
 
@@ -31,6 +32,12 @@ impl<'a, P: Process> ViewedNode<'a, P> {
     #[must_use]
     pub fn evidence(&self, name: &str) -> Option<&'a str> {
         self.violation?.evidence.get(name)
+    }
+
+    /// The name of the violated property, if the evidence names this node.
+    #[must_use]
+    pub fn violated_here(&self) -> Option<&'a str> {
+        self.violation.filter(|_| self.is_in_evidence()).map(|violation| violation.property.as_str())
     }
 
     /// Whether the evidence of the violation names this node.

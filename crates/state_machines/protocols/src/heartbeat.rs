@@ -225,6 +225,16 @@ impl Heartbeat {
             Detector::Swim(swim) => swim.suspects(peer),
         }
     }
+
+    /// Like [`suspects`](Self::suspects), but with the suspicions that an injected bug reports and does not store.
+    fn reports_suspicion(&self, config: &HeartbeatConfig, me: NodeId, peer: NodeId) -> bool {
+        match (&self.detector, config.watch_graph.slot(me, peer)) {
+            (Detector::Hybrid(hybrid), Some(slot)) if config.injected_bug.is(bugs::Bug::OneChannel) => {
+                hybrid.is_silent_on_a_channel(slot)
+            }
+            _ => self.suspects(&config.watch_graph, me, peer),
+        }
+    }
 }
 
 /// Reports that the peer in this slot is suspected.

@@ -28,6 +28,8 @@ const MAX_BYTES: usize = 6 << 20;
 pub struct ClusterRecording {
     /// The instant from which on the run is recorded, in nanoseconds.
     from: u64,
+    /// The lanes of the nodes that the violation is about.
+    subject: Vec<usize>,
     parts: Vec<String>,
     /// The frames of the nodes, in the order of their lanes.
     nodes: Vec<Vec<Frame>>,
@@ -72,7 +74,19 @@ impl ClusterRecording {
     /// events as the rest of the report. Returns `None` if `stop` is set meanwhile.
     #[must_use]
     pub fn of(run: &mut dyn ViewedRun, recorder: &Recorder, outcome: &Outcome, stop: &AtomicBool) -> Option<Self> {
-        let mut cluster = ClusterRecorder::new(recorder.lanes.iter().collect(), outcome.violation.as_ref());
+        Self::marking(outcome.violation.as_ref(), run, recorder, outcome, stop)
+    }
+
+    /// Like [`of`](Self::of), but marks this violation, such as the one that the story tells.
+    #[must_use]
+    pub fn marking(
+        violation: Option<&Violation>,
+        run: &mut dyn ViewedRun,
+        recorder: &Recorder,
+        outcome: &Outcome,
+        stop: &AtomicBool,
+    ) -> Option<Self> {
+        let mut cluster = ClusterRecorder::new(recorder.lanes.iter().collect(), violation);
         cluster.follow(run, (Recorder::details_from(outcome), outcome.ended_at), stop);
         (!stop.load(Ordering::Relaxed)).then_some(cluster.recording)
     }
@@ -109,7 +123,9 @@ impl<'a> ClusterRecorder<'a> {
     fn start_over(&mut self, run: &dyn ViewedRun) {
         let nodes = self.lanes.iter().map(|_| Vec::new()).collect();
         let panic = self.recording.panic.take();
-        self.recording = ClusterRecording { from: run.now().0, parts: Vec::new(), nodes, panic };
+        let named = self.violation.iter().flat_map(|violation| &violation.evidence.nodes);
+        let subject = named.filter_map(|node| self.lanes.binary_search(node).ok()).collect();
+        self.recording = ClusterRecording { from: run.now().0, subject, parts: Vec::new(), nodes, panic };
         self.latest.fill_with(|| None);
         self.numbers.clear();
         self.bytes = 0;
@@ -141,9 +157,16 @@ impl<'a> ClusterRecorder<'a> {
     fn record(&mut self, run: &dyn ViewedRun, lane: usize, with_links: bool) -> bool {
         let (node, at) = (self.lanes[lane], run.now());
         let (condition, status) = run.node(node);
-        let (rows, has_own_rows) = self.rows(run, node, status);
+        let (mut rows, has_own_rows) = self.rows(run, node, status);
         let NodeStatus { role, epoch, .. } = status.unwrap_or_default();
         let previous = self.latest[lane].take();
+        // A crash may be what makes a property check a node. The node then keeps the rows that show the violation.
+        let is_down_at_violation = status.is_none() && self.violation.is_some_and(|violation| violation.at == at);
+        if let Some(before) =
+            previous.as_ref().filter(|it| is_down_at_violation && has_marks(&it.rows) && !has_marks(&rows))
+        {
+            rows.clone_from(&before.rows);
+        }
         let (cut, clogged) = match &previous {
             Some(Latest { header, .. }) if !with_links => (header.cut.clone(), header.clogged.clone()),
             _ => (self.links(run, node, LinkCondition::Cut), self.links(run, node, LinkCondition::Clogged)),
@@ -199,6 +222,10 @@ impl<'a> ClusterRecorder<'a> {
         self.numbers.insert(part, number);
         number
     }
+}
+
+fn has_marks(rows: &[Row]) -> bool {
+    rows.iter().flat_map(|row| &row.cells).any(|cell| cell.is_marked)
 }
 
 /// A row as JSON: its label, and for each cell its text, its caption, its epoch and its flags as bits.

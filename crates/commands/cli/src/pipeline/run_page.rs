@@ -18,6 +18,7 @@ use seedstorm_campaign::recording::ClusterRecording;
 use seedstorm_campaign::runner::{RunOptions, RunResult, StateObserver};
 use seedstorm_kernel::sim::{Outcome, Record, RecordKind, Tracer};
 use seedstorm_model::explain::Explanation;
+use seedstorm_model::property::Violation;
 
 /// What a page has besides the run itself.
 #[derive(Clone, Copy, Default)]
@@ -61,8 +62,9 @@ fn page_of_events(
 ) -> Result<String, CliError> {
     let Page { run, layout, outcome, .. } = page;
     let violation = outcome.violation.as_ref();
-    let involved = violation.map_or(&[][..], |violation| &violation.evidence.nodes);
-    let recorder = Rc::new(RefCell::new(Recorder::new(involved, layout.len(), outcome.events)));
+    let told = explanation.zip(violation).map(|(story, violation)| story.as_told(violation));
+    let involved: Vec<_> = told.iter().chain(violation).flat_map(|it| &it.evidence.nodes).copied().collect();
+    let recorder = Rc::new(RefCell::new(Recorder::new(&involved, layout.len(), outcome.events)));
     // An excerpt needs the details of the whole trace.
     let excerpt = violation.filter(|_| recording.is_none());
     let excerpt = excerpt
@@ -88,12 +90,17 @@ fn page_of_events(
     }
     let own = excerpt.map(|recorder| recorder.borrow().excerpt()).unwrap_or_default();
     let page = Page { outcome: &result.outcome, excerpt: recording.map_or(&own, |it| &it.excerpt), ..page };
-    let cluster = cluster_recording(run, &recorder.borrow(), &result.outcome);
+    let cluster = cluster_recording(run, &recorder.borrow(), &result.outcome, told.as_ref().or(violation));
     Ok(page.html_with(&mut recorder.borrow_mut(), Additions { chances, explanation, cluster: cluster.as_ref() }))
 }
 
 /// Runs once more for the cluster view, if the nodes are state machines.
-fn cluster_recording(run: &RunSetup<'_>, recorder: &Recorder, outcome: &Outcome) -> Option<ClusterRecording> {
+fn cluster_recording(
+    run: &RunSetup<'_>,
+    recorder: &Recorder,
+    outcome: &Outcome,
+    marked: Option<&Violation>,
+) -> Option<ClusterRecording> {
     let mut viewed = run.runner.typed(run.scenario).ok()?.view(run.scenario, run.plan)?;
-    ClusterRecording::of(&mut *viewed, recorder, outcome, interrupt::stop_flag())
+    ClusterRecording::marking(marked, &mut *viewed, recorder, outcome, interrupt::stop_flag())
 }

@@ -120,6 +120,7 @@ fn failures_final<P: CommitNode>(run: &RunRecord<'_, P>, out: &mut Explanation) 
         _ => None,
     })?;
     out.set_table(it.table(run));
+    out.set_subject(it.subject(run));
     it.add_start(run, out);
     it.add_votes(out);
     it.add_decision(run, it.first_commit()?, out);
@@ -139,6 +140,7 @@ fn serializable<P: CommitNode>(run: &RunRecord<'_, P>, out: &mut Explanation) ->
     for it in &involved {
         if let Some(decision) = it.decisions.first() {
             it.add_decision(run, decision, out);
+            out.set_subject(it.subject(run));
         }
     }
     out.set_table(overview(run, "The transactions involved", &involved));

@@ -8,14 +8,17 @@ use seedstorm_model::view::{Cell, Row, ViewedNode};
 /// A node that is down shows the state on its disk. Only three-phase commit can have `pre_committed` a transaction.
 pub(crate) fn rows<P: CommitNode>(it: &ViewedNode<'_, P>, pre_committed: fn(&P, Txn) -> bool) -> Vec<Row> {
     let Some(txn) = named(it).or_else(|| current(it)) else { return Vec::new() };
-    let (log, is_marked) = (it.state.map_or(it.disk, P::log), it.is_in_evidence());
+    let log = it.state.map_or(it.disk, P::log);
+    // If the violation names no transaction, it can only be about the nodes that have not finished this one.
+    let is_marked = it.is_in_evidence() && (named(it).is_some() || it.state.and_then(P::unfinished) == Some(txn));
+    let marks_vote = it.violated_here() == Some("commit_needs_all_yes");
     let ongoing = it.state.and_then(|state| state.coordinator_state().ongoing.get(&txn));
     let participant = it.state.map(P::participant_state);
     let has_dropped = log.given_up.contains(&txn) || participant.is_some_and(|it| it.has_dropped(txn));
     let voted_yes = |log: &Log| log.prepared.contains_key(&txn) || log.outcomes.contains_key(&txn);
     let vote = match it.node != txn.coordinator && voted_yes(log) {
-        true => Some(Cell { is_unsynced: !voted_yes(it.disk), is_marked, ..Cell::new("yes") }),
-        false => has_dropped.then(|| Cell { is_marked, ..Cell::new("no, or gave up") }),
+        true => Some(Cell { is_unsynced: !voted_yes(it.disk), is_marked: marks_vote, ..Cell::new("yes") }),
+        false => has_dropped.then(|| Cell { is_marked: marks_vote, ..Cell::new("no, or gave up") }),
     };
     let logged = |log: &Log| log.outcome(txn).or(log.given_up.contains(&txn).then_some(Outcome::Abort));
     let announced = ongoing.filter(|it| it.stage == Stage::Committing).map(|_| Outcome::Commit);
@@ -39,12 +42,19 @@ pub(crate) fn rows<P: CommitNode>(it: &ViewedNode<'_, P>, pre_committed: fn(&P, 
         None => "has no record",
     };
     let locks = participant.into_iter().flat_map(|it| &it.locks).filter(|&(_, &holder)| holder == txn);
+    let mut locks: Vec<Cell> = locks.map(|(account, _)| Cell::new(account)).collect();
+    if let Some(account) = it.evidence("account").filter(|_| is_marked) {
+        match locks.iter_mut().find(|lock| lock.text == account) {
+            Some(lock) => lock.is_marked = true,
+            None => locks.push(Cell { caption: account.to_owned(), is_marked, ..Cell::default() }),
+        }
+    }
     vec![
         Row::value("transaction", txn),
-        Row::value("state", state),
+        Row::new("state", [Cell { is_marked: is_marked && outcome.is_none(), ..Cell::new(state) }]),
         Row::new("vote", vote),
         Row::new("decision", decision),
-        Row::new("locks", locks.map(|(account, _)| Cell::new(account))),
+        Row::new("locks", locks),
     ]
 }
 

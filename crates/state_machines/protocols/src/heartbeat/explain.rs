@@ -6,7 +6,7 @@ use crate::narration::{EMPTY, add_crash, add_drops, add_pause, cluster_rows, con
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_model::explain::{Delivery, Explanation, RunRecord, StateTable, short_time};
-use seedstorm_model::property::{Phase, WorldEvent};
+use seedstorm_model::property::{Evidence, Phase, WorldEvent};
 
 type Run<'a> = RunRecord<'a, Heartbeat>;
 
@@ -21,6 +21,7 @@ pub(super) fn explain(run: &Run<'_>) -> Explanation {
     let mut explanation = Explanation::default();
     let out = &mut explanation;
     let pair = pair_of(run);
+    out.set_subject(subject(run, pair));
     out.set_table(pair.map_or_else(|| suspicions_table(run), |pair| views_table(run, pair.peer)));
     let conclusion = match (run.violation.property.as_str(), pair) {
         ("weak_accuracy", _) => weak_accuracy(run, out),
@@ -40,11 +41,19 @@ pub(super) fn liveness(run: &Run<'_>) -> Explanation {
     let healed = run.events.iter().find(|(_, event)| *event == WorldEvent::Phase(Phase::Liveness));
     let healed = healed.map_or(Time::ZERO, |&(at, _)| at);
     out.event(healed, "the faults stopped");
-    let conclusion = wrong_pair(run, healed).map(|pair| wrong_view(run, pair, out));
+    let pair = wrong_pair(run, healed);
+    out.set_subject(subject(run, pair));
+    let conclusion = pair.map(|pair| wrong_view(run, pair, out));
     let missing = || Some(format!("The nodes did not agree on who is up: {}.", run.evidence("missing")?));
     conclude(out, run, conclusion.or_else(missing));
     out.set_table(who_suspects_whom(run));
     explanation
+}
+
+/// For the cluster view: first the monitor, and then its peer.
+fn subject(run: &Run<'_>, pair: Option<Pair>) -> Evidence {
+    let nodes = pair.into_iter().flat_map(|pair| [pair.monitor, pair.peer]);
+    nodes.fold(Evidence::new(&run.violation.evidence.kind), Evidence::node)
 }
 
 fn suspects(run: &Run<'_>, Pair { monitor, peer }: Pair) -> bool {
@@ -137,7 +146,7 @@ fn add_last_heard(run: &Run<'_>, pair: Pair, out: &mut Explanation) -> Time {
     at
 }
 
-fn state_text(state: MemberState) -> String {
+pub(super) fn state_text(state: MemberState) -> String {
     let status = match state.status() {
         Status::Alive => "alive",
         Status::Suspect => "suspect",
@@ -151,19 +160,10 @@ fn views_table(run: &Run<'_>, peer: NodeId) -> StateTable {
     let columns = ["node", "state", &format!("view of {peer}"), &format!("last heard from {peer}")];
     let mut table = StateTable::new(&format!("{peer} and the nodes that monitor it"), &columns);
     for node in table_nodes(&run.violation.evidence.nodes, &mut graph.watchers(peer)) {
-        // The monitor may have changed its mind again in the same turn, so its last report counts.
-        let reported = run.facts.iter().rev().take_while(|(at, _)| at.now == run.violation.at).find_map(
-            |(at, fact)| match *fact {
-                Fact::Suspected(of) | Fact::Trusted(of) if at.node == node && of == peer => {
-                    Some(*fact == Fact::Suspected(peer))
-                }
-                _ => None,
-            },
-        );
         let view = match run.nodes.get(node).map(|view| (view.state, view.state.swim())) {
             Some((_, Some(swim))) => state_text(swim.state_of(peer)),
             Some((state, None)) if node != peer => {
-                if reported.unwrap_or(state.suspects(graph, node, peer)) { "suspected" } else { "trusted" }.to_owned()
+                if state.reports_suspicion(run.config, node, peer) { "suspected" } else { "trusted" }.to_owned()
             }
             _ => EMPTY.to_owned(),
         };

@@ -111,6 +111,10 @@ impl Hybrid {
         self.heartbeats.is_silent(slot) && self.pinger.answers.is_silent(slot)
     }
 
+    pub(super) fn is_silent_on_a_channel(&self, slot: usize) -> bool {
+        self.heartbeats.is_silent(slot) || self.pinger.answers.is_silent(slot)
+    }
+
     pub(super) fn watches(&self) -> bool {
         self.heartbeats.watches()
     }

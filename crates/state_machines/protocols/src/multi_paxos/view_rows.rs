@@ -33,9 +33,10 @@ pub(super) fn rows<M: StateMachine>(it: &ViewedNode<'_, MultiPaxos<M>>) -> Vec<R
         Cell { caption: slot.to_string(), is_marked: violated == Some(slot), ..cell }
     };
     let longest = (0..it.nodes.count()).map(|node| log_of(NodeId(node)).last()).max();
+    let marks_promise = matches!(it.violated_here(), Some("ballots_monotone" | "accepts_current_ballot"));
     vec![
-        promise(promised, disk.promised, violated.is_none() && it.is_in_evidence()),
-        Row::value("decided", decided),
+        promise(promised, disk.promised, marks_promise),
+        Row::new("decided", [Cell { is_marked: it.violated_here() == Some("replicas_equal"), ..Cell::new(decided) }]),
         Row::value("last", log.last()),
         Row::new("log: requests and ballots", log_window(longest.unwrap_or(0), violated, SLOTS_SHOWN).map(entry)),
     ]

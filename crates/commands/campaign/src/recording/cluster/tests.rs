@@ -1,4 +1,8 @@
 use super::*;
+use seedstorm_model::property::Evidence;
+
+/// The instant at which both nodes crash.
+const CRASH: u64 = 1_000;
 
 /// Two nodes. Each event concerns n0, and takes a nanosecond.
 struct Run<F> {
@@ -26,6 +30,9 @@ impl<F: Fn(NodeId, u64, &mut Vec<Row>)> ViewedRun for Run<F> {
     }
 
     fn node(&self, _: NodeId) -> (Condition, Option<NodeStatus>) {
+        if self.now >= CRASH {
+            return (Condition::Down, None);
+        }
         (Condition::Up, Some(NodeStatus { role: "member", epoch: 7, progress: self.now }))
     }
 
@@ -71,6 +78,21 @@ fn by_default_a_node_shows_its_status_and_its_links() {
 fn all_nodes_are_recorded_when_the_own_rows_of_one_change() {
     let recording = recorded([0, 5], |_, now, rows| *rows = vec![Row::value("half", now / 2)]);
     assert_eq!([instants(&recording, 0), instants(&recording, 1)], [[0, 2, 4], [0, 2, 4]]);
+}
+
+#[test]
+fn a_node_whose_crash_reveals_the_violation_keeps_its_marked_rows() {
+    let rows = |_, now, rows: &mut Vec<Row>| {
+        *rows = vec![Row::new("trusts", (now < CRASH).then(|| Cell { is_marked: true, ..Cell::new("peer") }))];
+    };
+    for (violated_at, is_kept) in [(CRASH, true), (CRASH + 1, false)] {
+        let violation =
+            Violation { property: "bound".to_owned(), at: Time(violated_at), evidence: Evidence::new("late") };
+        let mut recorder = ClusterRecorder::new(vec![NodeId(0)], Some(&violation));
+        recorder.follow(&mut Run { now: 0, rows }, (0, violation.at), &AtomicBool::new(false));
+        let (_, last) = frames(&recorder.recording, 0).pop().unwrap();
+        assert_eq!((last.contains("down"), last.contains("peer")), (true, is_kept), "{last}");
+    }
 }
 
 #[test]

@@ -5,7 +5,7 @@ use crate::narration::{EMPTY, list, table_nodes};
 use seedstorm_base::ids::{NodeId, OpId, Voters};
 use seedstorm_base::time::Time;
 use seedstorm_model::explain::{Delivery, Explanation, RunRecord, StateTable};
-use seedstorm_model::property::EventContext;
+use seedstorm_model::property::{EventContext, Evidence};
 
 pub(super) struct Transaction {
     pub(super) txn: Txn,
@@ -80,6 +80,12 @@ impl Transaction {
 
     pub(super) fn deciders(&self, outcome: Outcome) -> Vec<NodeId> {
         self.decisions.iter().filter(|it| it.outcome == outcome).map(|it| it.at.node).collect()
+    }
+
+    /// For the cluster view: this transaction, and the nodes that have decided it.
+    pub(super) fn subject<P: CommitNode>(&self, run: &RunRecord<'_, P>) -> Evidence {
+        let subject = Evidence::new(&run.violation.evidence.kind).value("transaction", self.txn);
+        self.decisions.iter().map(|it| it.at.node).fold(subject, Evidence::node)
     }
 
     pub(super) fn first_commit(&self) -> Option<&Decision> {
