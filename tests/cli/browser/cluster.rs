@@ -43,7 +43,7 @@ fn it_plays_steps_back_and_follows_a_link() {
     assert!(traffic.contains("cut: ") && traffic.contains("n0 arrives: Appended"), "{traffic}");
 
     let (link, at_link) = (browser.script("return location.hash"), nodes(&browser));
-    browser.press("+++ ");
+    browser.press("+ ");
     assert_eq!(browser.text_of("play"), "pause");
     browser.wait("return document.getElementById('play').textContent === 'play'");
     assert_eq!(clock(), "1.818132s");
@@ -53,6 +53,44 @@ fn it_plays_steps_back_and_follows_a_link() {
         browser.emulate_width(width);
         assert_eq!(browser.script("return document.documentElement.scrollWidth <= innerWidth"), true, "{width}");
     }
+    assert_eq!(browser.console_errors(), [""; 0]);
+}
+
+/// Plays until it stops. Returns the times that the clock has shown.
+fn play(browser: &Browser) -> Vec<String> {
+    browser.script(
+        "const clock = document.getElementById('clock');
+        window.shown = [];
+        new MutationObserver(() => shown.push(clock.textContent)).observe(clock, { childList: true });
+        document.getElementById('speed').value = '4';
+        document.getElementById('play').click()",
+    );
+    browser.wait("return document.getElementById('play').textContent === 'play'");
+    serde_json::from_value(browser.script("return shown")).unwrap()
+}
+
+#[test]
+fn it_plays_from_step_to_step_and_ends_with_the_wrong_suspicion() {
+    let Some(browser) = Browser::start() else { return };
+    let folder = TempDir::new().unwrap();
+    browser.open(&write_page(&folder, &["heartbeat/pauses", "--bug", "own-pause", "--seed", "3"]), "");
+    let steps = "return [...document.querySelectorAll('.explanation a')].map((link) => link.hash)";
+    let steps: Vec<String> = serde_json::from_value(browser.script(steps)).unwrap();
+    let shown = play(&browser);
+    let last = nodes(&browser);
+    let marked = browser.script("return document.querySelectorAll('#nodes .marked').length");
+    assert_eq!((marked, texts(&last[4]["suspects"]).get(..2)), (json!(1), Some("n0")));
+    assert!(has_class(&last[4]["suspects"][0], "marked"), "{last}");
+
+    let seconds = |clock: &str| clock.trim_end_matches('s').parse::<f64>().unwrap();
+    let instant = |step: &String| {
+        browser.script(&format!("location.hash = '{step}'; dispatchEvent(new Event('hashchange'))"));
+        browser.text_of("clock")
+    };
+    let steps: Vec<String> = steps.iter().map(instant).collect();
+    assert!(steps.iter().all(|step| shown.contains(step)) && shown.last() == steps.last(), "{steps:?} {shown:?}");
+    let is_near_a_step = |at: &String| steps.iter().any(|step| (0.0..0.1).contains(&(seconds(step) - seconds(at))));
+    assert!(shown.iter().all(is_near_a_step), "{steps:?} {shown:?}");
     assert_eq!(browser.console_errors(), [""; 0]);
 }
 

@@ -22,14 +22,15 @@ function count_until(sorted, value) {
 }
 
 class Cluster {
-  constructor(run, state, go, { from, parts, nodes, panic }) {
-    Object.assign(this, { run, state, go, parts, frames: nodes, panic, columns: new Map(), flags: 0 });
+  constructor(run, state, go, { from, subject, parts, nodes, panic }) {
+    Object.assign(this, { run, state, go, subject, parts, frames: nodes, panic, columns: new Map(), flags: 0 });
     this.times = nodes.map((frames) => { let at = 0; return frames.map(([since]) => (at += since)); });
     // Messages are known only from the first record after the omitted ones.
     this.from = Math.max(from, run.omitted > 0 ? run.at[run.place.findIndex((place) => place >= run.omitted)] ?? run.end : 0);
     this.network = new Network(run, by_id("network"));
     this.choose(this.first_choice());
     by_id("cluster").hidden = false;
+    by_id("caption").hidden = run.violation === null;
     by_id("nodes-menu").hidden = nodes.length <= MOST_NODES;
     const set = (lane, on) => this.choose(on ? [...this.shown, lane] : this.shown.filter((other) => other !== lane));
     const item = (_, lane) => ({ label: run.lane_name(lane), group: run.lanes[lane].group, get: () => this.shown.includes(lane), set: (on) => set(lane, on) });
@@ -39,7 +40,7 @@ class Cluster {
 
   /** The nodes of the violation. If there is room, the nodes that they last exchanged messages with follow. */
   first_choice() {
-    const { run } = this, involved = new Set(run.violation?.lanes), chosen = new Set(involved);
+    const { run } = this, involved = new Set(this.subject), chosen = new Set(involved);
     for (let i = run.records_until(run.violation?.at ?? -1) - 1; i >= 0 && chosen.size < MOST_NODES; i--) {
       if (involved.has(run.lane[i]) && this.frames[run.peer[i]]) chosen.add(run.peer[i]);
     }
@@ -57,11 +58,17 @@ class Cluster {
     return (this.changes ??= Float64Array.from(this.shown.flatMap((lane) => this.times[lane])).sort());
   }
 
+  /** The instants at which the condition, role, epoch or links of a shown node change. */
+  header_change_times() {
+    const header = (lane, frame) => this.frames[lane][frame]?.[1][0];
+    return this.shown.flatMap((lane) => this.times[lane].filter((_, frame) => header(lane, frame) !== header(lane, frame - 1)));
+  }
+
   /** A node at an instant: its condition, role, epoch, links and rows. */
   node_at(lane, at) {
     const frame = Math.max(0, count_until(this.times[lane], at) - 1);
     const [header, ...rows] = this.frames[lane][frame][1].map((part) => JSON.parse(this.parts[part]));
-    const { violation } = this.run, is_violating = violation !== null && at >= violation.at && violation.lanes.includes(lane);
+    const { violation } = this.run, is_violating = violation !== null && at >= violation.at && this.subject.includes(lane);
     return { ...header, rows, lane, frame, is_violating, colour: this.colour(header.epoch) };
   }
 
@@ -80,6 +87,8 @@ class Cluster {
     by_id("traffic").replaceChildren(...this.network.draw(nodes, hidden, at));
     const latest = this.sentences.findLast((sentence) => sentence.at <= at)?.at;
     for (const { link, at } of this.sentences) link.parentElement.classList.toggle("current", at === latest);
+    const told = this.sentences.filter((sentence) => sentence.at === latest).map(({ link }) => link.textContent).join(" ");
+    by_id("caption").textContent = told || (is_violated ? `Violation: ${document.querySelector("#evidence .bad")?.textContent ?? run.violation.property}` : "");
   }
 
   note(at) {

@@ -3,6 +3,15 @@
 /** At normal speed, a message usually takes this many milliseconds on the screen. So does any longer idle time. */
 const FLIGHT_MS = 500;
 
+/** Playing skips to this many usual flights before the next step, so that the messages which cause it can be seen. */
+const LEAD_FLIGHTS = 4;
+
+/** If nodes change more often than this, changes of their rows are no steps. */
+const MOST_STEPS = 200;
+
+/** A violation without a story is played from this many steps before it. */
+const STEPS_BEFORE_VIOLATION = 5;
+
 class Player {
   constructor(run, state, go, cluster) {
     Object.assign(this, { run, state, go, cluster, is_playing: false });
@@ -44,20 +53,39 @@ class Player {
     cancelAnimationFrame(this.frame);
   }
 
+  /** Plays from step to step. It stops at the violation or at the end, and starts over if the cursor is there. */
   toggle() {
     if (this.is_playing) return this.jump(this.state.at);
-    const { state, run, cluster } = this;
-    let [at, last] = [state.at >= run.end ? cluster.from : Math.max(cluster.from, state.at), performance.now()];
+    const { state, run, cluster } = this, { steps, rest } = this.steps();
+    const stops = [run.violation?.at, run.end].filter((stop) => stop >= cluster.from);
+    let at = stops.includes(state.at) || state.at < cluster.from ? cluster.from - 1 : state.at;
+    let [last, waits] = [performance.now(), 0];
+    const end = stops.find((stop) => stop > at) ?? run.end;
     const advance = (now) => {
       // A tab in the background gets no frames, and goes on where it was.
-      at = this.later(at, (Math.max(0, Math.min(100, now - last)) / FLIGHT_MS) * Number(by_id("speed").value));
+      const flights = (Math.max(0, Math.min(100, now - last)) / FLIGHT_MS) * Number(by_id("speed").value);
       last = now;
-      if (at >= run.end) return this.jump(run.end);
-      this.go({ at: Math.floor(at), record: -1, is_played: true });
+      if ((waits -= flights) <= 0) {
+        const step = by_id("skip").checked ? steps[count_until(steps, at)] : undefined;
+        if (step !== undefined) at = Math.max(at, step - LEAD_FLIGHTS * cluster.network.usual_latency);
+        at = Math.min(step ?? end, this.later(Math.max(cluster.from, at), flights));
+        if (at >= end) return this.jump(end);
+        if (at === step) waits = rest;
+        this.go({ at: Math.floor(at), record: -1, is_played: true });
+      }
       this.frame = requestAnimationFrame(advance);
     };
     this.is_playing = true;
     advance(last);
+  }
+
+  /** The instants of the story, and for how many flights to rest at each. Without a story, the changes of nodes are the steps. */
+  steps() {
+    const { cluster, run: { violation } } = this, told = cluster.sentences.map(({ at }) => at);
+    const sorted = (times) => [...new Set(times)].filter((at) => at >= cluster.from).sort((a, b) => a - b);
+    if (told.length > 0) return { steps: sorted([...told, violation?.at]), rest: 4 };
+    const all = cluster.change_times(), changes = sorted(all.length > MOST_STEPS ? cluster.header_change_times() : all);
+    return { steps: violation ? [...changes.filter((at) => at < violation.at).slice(-STEPS_BEFORE_VIOLATION), violation.at] : changes, rest: 1 };
   }
 
   /** The instant after some usual flights of messages. No time between two events lasts longer than one flight. */
