@@ -44,6 +44,7 @@ mod search;
 mod servers;
 mod shrink;
 mod snapshots;
+mod stored_runs;
 mod sweep;
 mod truthful;
 mod verdicts;
