@@ -46,7 +46,7 @@ pub(super) fn rows<P: RaftNode>(it: &ViewedNode<'_, P>, vote: Option<Option<Node
         let is_marked = violated == Some(index);
         let caption = match log.entry(index).filter(|_| is_marked && compares_entries) {
             Some(entry) => {
-                format!("{index}: {}", entry.command().id().map_or("no request".into(), |id| id.to_string()))
+                format!("{index}: {}", entry.command().id().map_or("none".into(), |id| id.to_string()))
             }
             None => index.to_string(),
         };
