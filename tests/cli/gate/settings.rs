@@ -34,11 +34,15 @@ fn a_run_has_the_stated_loss_despite_its_swarm_and_its_report_repeats_it() {
 #[test]
 fn choices_of_a_bug_hunt_give_way_to_a_setting_but_those_of_a_file_do_not() {
     let lab = Sandbox::new();
-    for (protocol, setting) in
-        [("raft", "params.heartbeat=50ms"), ("heartbeat", "nodes=9"), ("heartbeat", "timeout=1s")]
-    {
+    for (protocol, setting) in [
+        ("raft", "params.heartbeat=50ms"),
+        ("heartbeat", "nodes=9"),
+        ("heartbeat", "timeout=1s"),
+        ("paxos", "timeout=60ms"),
+        ("paxos", "crashes=900"),
+    ] {
         let said = lab.run(&["run", protocol, "--set", setting]);
-        assert!(said.code == 0 && said.err.contains("are left out, to fit the given settings"), "{}", said.err);
+        assert!(said.code == 0 && said.err.contains("to fit the given settings"), "{}", said.err);
     }
     lab.write("own.json", r#"{ "seedstorm": 1, "protocol": "raft", "params": { "election_timeout": ["30ms", "90ms"], "heartbeat": "8ms" } }"#);
     let said = lab.run(&["run", "own.json", "--set", "interval=50ms"]);

@@ -3,13 +3,16 @@
 //! For example, the bug hunt of Raft draws an election timeout as short as 30 ms, which contradicts
 //! `--set params.heartbeat=50ms`. The user has never seen that timeout, so it is left out instead of being reported.
 
-use serde_json::Value;
+use std::cmp::Reverse;
+use std::slice;
+
+use serde_json::{Value, json};
 
 use super::alternatives::pointer;
 use super::short_names::{self, INTERVAL, TIMEOUT};
-use super::{Changes, path_of};
+use super::{Changes, PlainFault, are_same};
 use seedstorm_base::time::Span;
-use seedstorm_kernel::scenario::setting::{get, text_of};
+use seedstorm_kernel::scenario::setting::{get, set, text_of};
 use seedstorm_kernel::scenario::{ScenarioError, open_settings};
 
 /// Checks a scenario together with the user's changes.
@@ -17,6 +20,11 @@ pub(crate) type Check<'a> = &'a dyn Fn(&Value) -> Result<(), ScenarioError>;
 
 /// A timeout that seedstorm chooses is this many intervals long, as the defaults of Raft and of heartbeats are.
 const INTERVALS_PER_TIMEOUT: u64 = 3;
+
+/// How many settings may give way. Two of them can contradict each other in turn.
+const STEPS_MAX: usize = 10;
+
+const REASON: &str = "to fit the given settings";
 
 /// Adapts a scenario to the changes that the user makes to it, if it contradicts them. Defaults always give way, and in
 /// a built-in scenario so do stated settings. Returns a sentence for each setting that has given way. If that does not
@@ -28,15 +36,10 @@ pub(crate) fn give_way(
     check: Check<'_>,
 ) -> Vec<String> {
     let (mut adapted, mut notes) = (scenario.clone(), Vec::new());
-    let mut has_timing = false;
-    // Each step removes an alternative, or chooses a timing for the only time.
     while let Err(error) = check(&adapted) {
-        let narrowed = is_built_in.then(|| without_alternatives(&adapted, &error, changes, check)).flatten();
-        let timed = || {
-            let is_first = !std::mem::replace(&mut has_timing, true);
-            is_first.then(|| with_other_timing(&adapted, is_built_in, changes)).flatten()
-        };
-        let Some((next, note)) = narrowed.or_else(timed) else { return Vec::new() };
+        let conflict = Conflict { scenario: &adapted, is_built_in, changes, check, error };
+        let step = conflict.fewer_alternatives().or_else(|| conflict.other_timing()).or_else(|| conflict.other_value());
+        let Some((next, note)) = step.filter(|_| notes.len() < STEPS_MAX) else { return Vec::new() };
         adapted = next;
         notes.push(note);
     }
@@ -44,58 +47,93 @@ pub(crate) fn give_way(
     notes
 }
 
-/// Finds an open setting of which only some alternatives cause this error, and leaves them out.
-fn without_alternatives(
-    scenario: &Value,
-    error: &ScenarioError,
-    changes: &Changes<'_>,
-    check: Check<'_>,
-) -> Option<(Value, String)> {
-    let mut open: Vec<String> = open_settings(scenario).into_iter().collect();
-    open.retain(|path| changes.iter().all(|(name, _)| path_of(name) != path));
-    // The setting that is nearest to the error comes first.
-    let common = |path: &String| path.split('.').zip(error.path.split('.')).take_while(|(a, b)| a == b).count();
-    open.sort_by_key(|path| std::cmp::Reverse(common(path)));
-    open.iter().find_map(|path| {
-        let with = |alternatives: Vec<Value>| {
-            let mut narrowed = scenario.clone();
-            *narrowed.pointer_mut(&pointer(path))?.get_mut("one_of")? = alternatives.into();
-            Some(narrowed)
-        };
-        let causes_error = |alternative: &Value| {
-            let alone = with(vec![alternative.clone()]);
-            alone.is_none_or(|alone| check(&alone).is_err_and(|other| other.path == error.path))
-        };
-        let all = get(scenario, path)?.get("one_of")?.as_array()?;
-        let (left_out, kept): (Vec<Value>, Vec<Value>) = all.iter().cloned().partition(causes_error);
-        if left_out.is_empty() || kept.is_empty() {
-            return None;
-        }
-        let (left_out, all) = (left_out.len(), all.len());
-        Some((
-            with(kept)?,
-            format!("{left_out} of the {all} choices of {path} are left out, to fit the given settings"),
-        ))
-    })
+/// A scenario that gives an error together with the user's changes. Each of its methods returns a scenario without
+/// that error, and a sentence about the difference.
+struct Conflict<'a> {
+    scenario: &'a Value,
+    is_built_in: bool,
+    changes: &'a Changes<'a>,
+    check: Check<'a>,
+    error: ScenarioError,
 }
 
-/// Chooses a timeout for the given intervals, or an interval for the given timeouts.
-fn with_other_timing(scenario: &Value, is_built_in: bool, changes: &Changes<'_>) -> Option<(Value, String)> {
-    let [intervals, timeouts] = [INTERVAL, TIMEOUT].map(|name| given_times(scenario, name, changes));
-    let (name, time) = match (intervals.iter().max(), timeouts.iter().min()) {
-        (Some(longest), None) => (TIMEOUT, longest.times(INTERVALS_PER_TIMEOUT)),
-        (None, Some(shortest)) => (INTERVAL, Span(shortest.0 / INTERVALS_PER_TIMEOUT)),
-        _ => return None,
-    };
-    let paths = short_names::paths(scenario, name);
-    if !is_built_in && paths.iter().any(|path| get(scenario, path).is_some()) {
-        return None;
+impl Conflict<'_> {
+    fn is_absent_from(&self, scenario: &Value) -> bool {
+        !(self.check)(scenario).is_err_and(|other| other.path == self.error.path)
     }
-    let mut timed = scenario.clone();
-    short_names::set(&mut timed, name, &time.to_string().into()).ok()?;
-    let path = paths.first()?;
-    let value = get(&timed, path).map_or_else(|| time.to_string(), text_of);
-    Some((timed, format!("{path} is {value}, to fit the given settings")))
+
+    /// Whether the user has stated a setting, on the command line or in a file.
+    fn is_given(&self, path: &str) -> bool {
+        let is_changed = self.changes.iter().any(|(name, _)| are_same(self.scenario, name, path));
+        is_changed || !self.is_built_in && get(self.scenario, path).is_some()
+    }
+
+    /// Finds an open setting of which only some alternatives cause the error, and leaves these out.
+    fn fewer_alternatives(&self) -> Option<(Value, String)> {
+        let mut open: Vec<String> = open_settings(self.scenario).into_iter().collect();
+        open.retain(|path| !self.is_given(path));
+        // The setting that is nearest to the error comes first.
+        let common = |path: &str| path.split('.').zip(self.error.path.split('.')).take_while(|(a, b)| a == b).count();
+        open.sort_by_key(|path| Reverse(common(path)));
+        open.iter().find_map(|path| {
+            let with = |alternatives: &[Value]| {
+                let mut narrowed = self.scenario.clone();
+                *narrowed.pointer_mut(&pointer(path))?.get_mut("one_of")? = alternatives.into();
+                Some(narrowed)
+            };
+            let all = get(self.scenario, path)?.get("one_of")?.as_array()?;
+            let mut kept = all.clone();
+            kept.retain(|one| with(slice::from_ref(one)).is_some_and(|alone| self.is_absent_from(&alone)));
+            let note = format!("{path} keeps {} of its {} choices, {REASON}", kept.len(), all.len());
+            (1..all.len()).contains(&kept.len()).then(|| Some((with(&kept)?, note)))?
+        })
+    }
+
+    /// Chooses a timeout for the given intervals, or an interval for the given timeouts.
+    fn other_timing(&self) -> Option<(Value, String)> {
+        let [intervals, timeouts] = [INTERVAL, TIMEOUT].map(|name| given_times(self.scenario, name, self.changes));
+        let (name, time) = match (intervals.iter().max(), timeouts.iter().min()) {
+            (Some(longest), None) => (TIMEOUT, longest.times(INTERVALS_PER_TIMEOUT)),
+            (None, Some(shortest)) => (INTERVAL, rounded_down(shortest.0 / INTERVALS_PER_TIMEOUT)),
+            _ => return None,
+        };
+        let paths = short_names::paths(self.scenario, name);
+        let path = paths.first().filter(|_| !paths.iter().any(|path| self.is_given(path)))?;
+        let mut timed = self.scenario.clone();
+        short_names::set(&mut timed, name, &json!(time)).ok()?;
+        let value = get(&timed, path).map_or_else(|| time.to_string(), text_of);
+        self.is_absent_from(&timed).then(|| (timed, format!("{path} is {value}, {REASON}")))
+    }
+
+    /// Gives the setting that the error names its default, or else a time near a given one, as the longest backoff of
+    /// Paxos needs. A rate of faults has no such error, and may need their default duration.
+    fn other_value(&self) -> Option<(Value, String)> {
+        let rates = self.changes.iter().filter_map(|(name, _)| PlainFault::named(name)?.duration_path());
+        let paths = rates.chain(self.error.path.starts_with("params.").then_some(&*self.error.path));
+        let longest = self.changes.iter().filter_map(|(_, value)| value.as_str()?.parse::<Span>().ok()).max();
+        let near = |time: Span| [1, 3, 10, 30].map(|factor| [time.times(factor), rounded_down(time.0 / factor)]);
+        let times = longest.into_iter().flat_map(near).flatten().map(|time| Some(json!(time)));
+        let values: Vec<Option<Value>> = [None].into_iter().chain(times).collect();
+        paths.filter(|path| !self.is_given(path)).find_map(|path| {
+            let (section, field) = path.rsplit_once('.')?;
+            values.iter().find_map(|value| {
+                let mut changed = self.scenario.clone();
+                match value {
+                    Some(value) => set(&mut changed, path, value.clone()).ok()?,
+                    None => drop(changed.pointer_mut(&pointer(section))?.as_object_mut()?.remove(field)?),
+                }
+                let what =
+                    value.as_ref().map_or_else(|| "has its default".to_owned(), |it| format!("is {}", text_of(it)));
+                self.is_absent_from(&changed).then(|| (changed, format!("{path} {what}, {REASON}")))
+            })
+        })
+    }
+}
+
+/// A number of nanoseconds with two significant digits.
+fn rounded_down(nanos: u64) -> Span {
+    let unit = 10_u64.pow(nanos.max(10).ilog10() - 1);
+    Span(nanos / unit * unit)
 }
 
 /// The durations that the user gives a setting with a short name, by that name or by its path. Of a range, the lower end

@@ -24,7 +24,7 @@ const TIMINGS: [(&str, &str, &str); 10] = [
     ("paxos", "params.query", "params.backoff"),
     ("primary_backup", "params.heartbeat", "params.timeout"),
     ("raft", "params.heartbeat", "params.election_timeout"),
-    ("ring", "params.keep_alive", "params.timeout"),
+    ("ring", "params.keep_alive", "params.ttl"),
     ("rumor", "params.round", "params.timeout"),
     ("service", "params.interval", "params.patience"),
     ("three_phase", "params.retry", "params.timeout"),

@@ -73,6 +73,16 @@ impl PlainFault {
         }
     }
 
+    /// The setting that says how long each fault lasts, if its value is a rate.
+    #[must_use]
+    pub fn duration_path(self) -> Option<&'static str> {
+        match self {
+            Self::Crashes => Some(REPAIR_PATH),
+            Self::Partitions => Some("faults.partition.lasts"),
+            Self::Loss | Self::Delay => None,
+        }
+    }
+
     /// The kind of random fault that it replaces.
     #[must_use]
     pub fn kind(self) -> &'static str {
@@ -147,7 +157,7 @@ impl PlainFault {
         let mut fault = stated.as_object().filter(|_| !is_drawn_whole).cloned().unwrap_or_default();
         let is_spread = fault.get("per").is_some_and(|per| per == "node" || per == "spread");
         let (field, mut usual) = required(self.kind()).pop().unwrap_or_default();
-        let path = format!("faults.{}.{field}", self.kind());
+        let path = self.duration_path().unwrap_or_default();
         let mean_of = |lasts: &Value| match json::from_value::<Distribution>(lasts) {
             Ok(lasts) => Ok(lasts.mean()),
             Err(error) => Err(format!("{path}: {error}")),
@@ -172,10 +182,12 @@ impl PlainFault {
             let target = fault.get("who").map_or_else(|| "a random node".to_owned(), text_of);
             format!("per minute, one at a time, at {target}")
         } else {
+            let name = if path == REPAIR_PATH { REPAIR } else { path };
             return Err(format!(
                 "they come one at a time and last {mean} on average, so fewer than {} fit into a minute; shorten them \
-                 with --set {path}=10ms",
-                MINUTE.0.div_ceil(mean.0.max(1))
+                 with --set {name}=10ms, or let them overlap with --set faults.{}.per=node",
+                MINUTE.0.div_ceil(mean.0.max(1)),
+                self.kind()
             ));
         };
         fault.insert(field.to_owned(), lasts);
