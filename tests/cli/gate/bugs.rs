@@ -28,6 +28,43 @@ fn a_bug_that_is_not_found_is_vacuous_but_not_in_a_shard_or_a_file() {
     assert!(said.code == 0 && said.err.contains("the injected bug broken-promise was not found"), "{}", said.err);
 }
 
+/// The exit code of a gate, and the scenarios that it has run.
+fn scenarios(lab: &Sandbox, command: &str) -> (i32, Vec<String>) {
+    let said = run(lab, &format!("{command} --json"));
+    let name = |scenario: &Value| scenario["file"].as_str().unwrap().to_owned();
+    (said.code, said.json()["scenarios"].as_array().unwrap().iter().map(name).collect())
+}
+
+#[test]
+fn a_second_scenario_follows_unless_the_default_one_is_meant_or_enough() {
+    let (lab, both) = (Sandbox::new(), ["raft/default", "raft/old-terms"]);
+    for (arguments, code, count) in [
+        ("raft --seeds 1", 0, 2),
+        ("raft raft/old-terms --seeds 1", 0, 2),
+        ("raft/default --seeds 1", 0, 1),
+        ("raft --seeds 3 --set nodes=3", 0, 1),
+        ("raft --bug commit-old-term --from 7000200000 --seeds 40", 1, 2),
+        ("raft --bug commit-old-term --from 334 --seeds 1", 1, 1),
+        ("raft --bug commit-old-term --from 7000200000 --seeds 40 --set nodes=3", 1, 2),
+        ("raft --bug vote-amnesia --seeds 1", 5, 1),
+    ] {
+        let (exit, names) = scenarios(&lab, &format!("gate {arguments} --no-shrink --no-reports --recheck-every 0"));
+        assert!(exit == code && names == both[..count], "{arguments}: {exit} {names:?}");
+    }
+    assert!(run(&lab, "gate raft --seeds 1").out.contains("leader_completeness"), "it shows what was checked");
+}
+
+#[test]
+fn every_shard_runs_the_second_scenario() {
+    let lab = Sandbox::new();
+    for shard in [1, 2] {
+        let gate = "gate raft --bug commit-old-term --from 334 --seeds 40 --no-shrink --no-reports";
+        assert_eq!(scenarios(&lab, &format!("{gate} --shard {shard}/2 --results {shard}.json")).1.len(), 2);
+    }
+    let merged = run(&lab, "merge 1.json 2.json");
+    assert!(merged.code == 1 && !merged.out.contains("not run"), "{}", merged.out);
+}
+
 #[test]
 #[ignore = "it runs a gate for each of more than a hundred bugs"]
 fn every_bug_of_a_state_machine_is_found() {

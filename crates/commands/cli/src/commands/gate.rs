@@ -1,6 +1,6 @@
 //! `gate`: runs many seeds of many scenarios, for CI.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::num::NonZeroUsize;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -53,6 +53,9 @@ use seedstorm_kernel::scenario::{Document, ScenarioError};
 ///
 /// The result of a seed does not depend on the number of cores. A scenario with an "explore" field is model checked
 /// instead of being run with seeds; with --shard, the first shard does this.
+///
+/// The name of a built-in protocol stands for its default scenario. `raft` also runs raft/old-terms, unless --set is
+/// given; `raft/default` runs alone.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
     /// Scenario files, Compose files, directories, or built-in scenarios such as raft and scenarios/raft (see `list
@@ -100,7 +103,7 @@ pub(crate) struct Args {
     /// Inject this bug, and run only scenarios whose protocol has it
     ///
     /// The name of a built-in protocol then stands for a scenario that can reach the bug, and the gate is vacuous if it
-    /// does not find the bug.
+    /// does not find the bug. For bugs that raft/default rarely finds, raft/old-terms follows if it has found nothing.
     #[arg(long, value_name = "NAME")]
     bug: Option<String>,
     #[command(flatten)]
@@ -157,9 +160,16 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     let corpus =
         args.corpus.as_deref().map(|folder| corpus::run(folder, (args.jobs, files), runners, console)).transpose()?;
     let interrupted = interrupt::stop_flag().load(Ordering::Relaxed);
-    let mut gate = Gate { args, files, started, scenarios: Vec::new(), unusable, interrupted };
-    gate.run_all(&jobs, console);
+    let mut gate = Gate { args, jobs: &jobs, files, started, scenarios: Vec::new(), unusable, interrupted };
+    gate.run_all(console);
     let Gate { scenarios, unusable, interrupted, .. } = gate;
+    // A second scenario does not hide what the runs of the named one have covered.
+    if let ([first, second], [_, job]) = (&scenarios[..], &jobs[..])
+        && args.is_second(job)
+        && [first, second].iter().all(|it| it.verdict() == CampaignVerdict::Holds)
+    {
+        console.print(&text::details(first, args.outputs.verbose, console.format()));
+    }
     if args.shard.is_none() && !interrupted {
         bug_hunts::notes(&scenarios, runners).iter().for_each(|note| console.print_note(note));
     }
@@ -246,8 +256,13 @@ impl Args {
         (self.seeds.is_some() || self.time.or(self.own_time(job)).is_none()).then(|| self.all_seeds_of(job))
     }
 
-    /// The campaign of a scenario that gets this much time.
-    fn campaign<'a>(&self, job: &Job<'a>, time: Option<Duration>, files: &'a Files) -> Campaign<'a> {
+    /// The campaign of one of `all` scenarios, which gets this much time.
+    fn campaign<'a>(
+        &self,
+        (job, all): (&Job<'a>, &[Job<'_>]),
+        time: Option<Duration>,
+        files: &'a Files,
+    ) -> Campaign<'a> {
         Campaign {
             options: CampaignOptions {
                 seeds: self.seeds_of(job),
@@ -261,7 +276,7 @@ impl Args {
             shard: self.shard,
             changes: Changes {
                 bug: self.bug.clone(),
-                must_find_bug: self.is_hunt(job),
+                must_find_bug: self.is_hunt(job, all),
                 set: self.settings.texts(),
                 only: self.only.services.clone(),
             },
@@ -293,7 +308,36 @@ impl Args {
                 Err(error) => all.unusable.push(error),
             }
         }
+        for protocol in self.paths.iter().filter_map(|path| shipped::protocol(path)) {
+            self.add_second(protocol, &mut all.jobs, runners, console);
+        }
         all
+    }
+
+    /// Adds the second scenario of a protocol after its default scenario.
+    ///
+    /// The settings of `--set` are meant for the default scenario, and could make another one invalid or vacuous. With
+    /// them, it is added only to look for a bug, and only if it is valid.
+    fn add_second<'e>(&self, protocol: &str, jobs: &mut Vec<Job<'e>>, runners: &[&'e dyn Runner], console: &Console) {
+        let place = |name: &str| jobs.iter().position(|job| scenario_path(job) == name);
+        if let Some(second) = bug_hunts::second_scenario(protocol, self.bug.as_deref())
+            && (self.settings.set.is_empty() || self.bug.is_some())
+            && let (Some(first), None) = (place(&format!("{protocol}/default")), place(second))
+            && let Ok(Loaded::Job(job)) = self.job(Path::new(second), runners, console)
+            && job.prepare(Seed(self.from)).is_ok()
+        {
+            jobs.insert(first + 1, *job);
+        }
+    }
+
+    /// Whether this scenario runs only because it is the second one of a protocol.
+    fn is_second(&self, job: &Job<'_>) -> bool {
+        let (name, protocol) = (scenario_path(job), job.runner.name());
+        let is_named = |path: &PathBuf| {
+            shipped::scenario(path).is_some_and(|(named, _)| named == name)
+                || shipped::directory(path).contains(&&*name)
+        };
+        bug_hunts::second_scenario(protocol, self.bug.as_deref()) == Some(&name) && !self.paths.iter().any(is_named)
     }
 
     /// The scenario that a path stands for, given the injected bug.
@@ -304,11 +348,14 @@ impl Args {
         Path::new(scenario)
     }
 
-    /// Whether this scenario was chosen to find the injected bug.
-    fn is_hunt(&self, job: &Job<'_>) -> bool {
+    /// Whether this scenario is the last of `jobs` that was chosen to find the injected bug.
+    fn is_hunt(&self, job: &Job<'_>, jobs: &[Job<'_>]) -> bool {
         let (Some(bug), protocol) = (&self.bug, job.runner.name()) else { return false };
-        let chosen =
-            bug_hunts::scenario_for(protocol, bug).map_or_else(|| format!("{protocol}/default"), str::to_owned);
+        let second = bug_hunts::second_scenario(protocol, Some(bug));
+        let second = second.filter(|second| jobs.iter().any(|job| scenario_path(job) == *second));
+        let chosen = second
+            .or(bug_hunts::scenario_for(protocol, bug))
+            .map_or_else(|| format!("{protocol}/default"), str::to_owned);
         scenario_path(job) == chosen && self.paths.iter().any(|path| shipped::protocol(path) == Some(protocol))
     }
 
@@ -396,6 +443,7 @@ struct Selection<'e> {
 /// A running gate.
 struct Gate<'a> {
     args: &'a Args,
+    jobs: &'a [Job<'a>],
     files: &'a Files,
     started: Instant,
     scenarios: Vec<ScenarioResults>,
@@ -404,19 +452,24 @@ struct Gate<'a> {
 }
 
 impl Gate<'_> {
-    fn run_all(&mut self, jobs: &[Job<'_>], console: &mut Console) {
+    fn run_all(&mut self, console: &mut Console) {
+        let jobs = self.jobs;
         let each = jobs.iter().map(|job| self.args.seeds_of(job)).map(|seeds| seeds.end - seeds.start);
         let is_counted = jobs.iter().all(|job| self.args.requested_seeds(job).is_some());
         let progress = Progress::over(is_counted.then(|| each.sum()));
-        for (n, job) in jobs.iter().enumerate() {
-            if self.interrupted {
-                break;
+        let (mut left, mut total): (VecDeque<&Job<'_>>, _) = (jobs.iter().collect(), jobs.len());
+        while let Some(job) = left.pop_front().filter(|_| !self.interrupted) {
+            let Some(results) = self.run_scenario(job, left.len() + 1, &progress, console) else { continue };
+            // The bug needs no second search. Shards cannot know what the others have found.
+            let is_found = self.args.bug.is_some() && !results.tally.findings.is_empty() && self.args.shard.is_none();
+            if is_found && left.front().is_some_and(|next| self.args.is_second(next)) {
+                left.pop_front();
+                total -= 1;
             }
-            let Some(results) = self.run_scenario(job, jobs.len() - n, &progress, console) else { continue };
             let seeds = self.args.seeds_of(job);
             progress.with_bar_hidden(|| {
                 self.print_baseline(job, &results, console);
-                self.print_progress(&results, &seeds, jobs.len() == 1, console);
+                self.print_progress(&results, &seeds, total == 1, console);
             });
             self.scenarios.push(results);
         }
@@ -443,7 +496,7 @@ impl Gate<'_> {
             };
             ModelRun { options, bug: args.bug.as_deref(), files: self.files }.run(job, progress, &note)
         } else {
-            stages::run(args.campaign(job, time, self.files), progress)
+            stages::run(args.campaign((job, self.jobs), time, self.files), progress)
         };
         // Its results are kept, and the other scenarios still run.
         let unusable = |CliError { message: error, .. }| UnusableFile { file: scenario_path(job), error };

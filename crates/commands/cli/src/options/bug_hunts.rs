@@ -1,4 +1,4 @@
-//! The built-in scenario in which `gate PROTOCOL --bug NAME` looks for an injected bug.
+//! The built-in scenarios that `gate PROTOCOL` runs, and in which it looks for an injected bug.
 
 use std::path::Path;
 
@@ -51,6 +51,19 @@ const HUNTS: &[(&str, &[&str])] = &[
     ("two_phase/coordinator-crashes", &["no-cooperation"]),
     ("two_phase/earlier-lives", &["forgets-abort"]),
 ];
+
+/// The scenarios that `gate PROTOCOL` runs after the default one, each with the bugs that it finds far more often. They
+/// are separate because a change to a default scenario would give every seed another run.
+const SECOND_HUNTS: &[(&str, &[&str])] = &[(
+    "raft/old-terms",
+    &["commit-old-term", "length-only-check", "commit-clamp", "early-compaction", "stale-snapshot"],
+)];
+
+/// The scenario that follows the default scenario of a built-in protocol, without a bug or with this one.
+pub(crate) fn second_scenario(protocol: &str, bug: Option<&str>) -> Option<&'static str> {
+    let mut own = SECOND_HUNTS.iter().filter(|(scenario, _)| scenario.split('/').next() == Some(protocol));
+    own.find(|(_, bugs)| bug.is_none_or(|bug| bugs.contains(&bug))).map(|&(scenario, _)| scenario)
+}
 
 /// The scenario that finds this bug of a built-in protocol, if its default scenario does not.
 pub(crate) fn scenario_for(protocol: &str, bug: &str) -> Option<&'static str> {
