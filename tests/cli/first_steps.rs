@@ -63,6 +63,16 @@ fn the_first_steps_lead_to_the_page_of_a_violation() {
 }
 
 #[test]
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+fn a_test_opens_the_page_of_its_first_finding() {
+    let lab = Sandbox::new();
+    lab.write("t.sh", "exit 1");
+    let test = ["test", "--seeds", "1", "--recheck-every", "0", "--open", "--", "/bin/sh", "t.sh"];
+    let (said, page) = with_browser(&lab, &test);
+    assert!(said.code == 1 && page.contains("t.sh"), "{}{}", said.out, said.err);
+}
+
+#[test]
 fn every_scenario_of_the_repository_is_listed() {
     let lab = Sandbox::new();
     let listed = lab.run(&["list", "scenarios"]).out;

@@ -156,7 +156,7 @@ fn slow_history(with_easy: bool) -> String {
 fn the_verdict_is_unknown_once_a_limit_is_reached() {
     let lab = Sandbox::new();
     lab.write("hard.edn", &slow_history(false));
-    let late = lab.run(&["history", "hard.edn", "--timeout", "200ms"]);
+    let late = lab.run(&["history", "hard.edn", "--for", "200ms"]);
     assert_eq!(late.code, 6, "{}", late.err);
     assert_eq!(late.out.lines().next(), Some("unknown: the time limit of 200ms was reached"));
     let full = lab.run(&["history", "hard.edn", "--memory", "1MiB", "--json"]);
@@ -220,7 +220,7 @@ fn invalid_options_are_rejected() {
     assert_snapshot!(message(&["stale.json"]), @"error: stale.json: there is no such file; did you mean ./stale.jsonl?");
     assert_snapshot!(message(&["."]), @"error: .: this is a directory; name a file in it");
     assert_snapshot!(message(&["stale.jsonl", "--model", "regster"]), @r#"error: invalid value 'regster' for '--model <NAME>': there is no model "regster"; did you mean "register"? (known: register, kv, multi-register, mutex, set, queue, counter, list-append, rw-register, bank, total-queue, unique-ids, set-full, monotonic, long-fork, fenced-lock, broadcast, pn-counter, g-counter, kafka, consensus, eventual, revisions, bounded-counter)"#);
-    assert_snapshot!(message(&["stale.jsonl", "--timeout", "0s"]), @"error: invalid value '0s' for '--timeout <TIME>': the time must be longer than zero");
+    assert_snapshot!(message(&["stale.jsonl", "--timeout", "0s"]), @"error: invalid value '0s' for '--for <TIME>': the time must be longer than zero");
     assert_snapshot!(message(&["stale.jsonl", "--memory", "1"]), @"error: invalid value '1' for '--memory <SIZE>': a size is a whole number of KiB, MiB or GiB, such as 512MiB");
 }
 

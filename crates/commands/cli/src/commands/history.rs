@@ -75,7 +75,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "MEANING")]
     failed: Option<FailMeaningArg>,
     /// Time limit for the search, such as 10s or 5min
-    #[arg(long, value_name = "TIME", value_parser = wall_time)]
+    #[arg(long = "for", visible_alias = "timeout", value_name = "TIME", value_parser = wall_time)]
     timeout: Option<Duration>,
     /// Approximate memory limit for the search, such as 512MiB. The history itself may use the same amount, or 4GiB if
     /// that is more

@@ -9,7 +9,7 @@ use seedstorm_campaign::campaign::{CampaignOptions, Job, RecheckSample, Results,
 use seedstorm_campaign::runner::Runner;
 
 use crate::options::accept_args::AcceptArgs;
-use crate::options::ci_output::CiOutput;
+use crate::options::ci_output::{CiOutput, open_first_report};
 use crate::options::failure_args::FailureArgs;
 use crate::options::fault_level::FaultLevelArgs;
 use crate::options::scenario_files::note_origin;
@@ -87,6 +87,9 @@ pub(crate) struct Args {
     /// Run only the regression tests. Each has its own command and services
     #[arg(long, requires = "corpus", conflicts_with_all = ["command", "seeds", "seed", "time", "faults", "accept_all"])]
     corpus_only: bool,
+    /// Open the HTML report of the first finding in a browser
+    #[arg(long, conflicts_with = "no_reports")]
+    open: bool,
     #[command(flatten)]
     failure_args: FailureArgs,
     #[command(flatten)]
@@ -115,6 +118,9 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     } else {
         Results::new(Vec::new(), Vec::new(), is_stopped)
     };
+    if args.open {
+        open_first_report(&results, console);
+    }
     args.outputs.report(Results { corpus, ..results }, console)
 }
 

@@ -118,8 +118,11 @@ impl CiOutput {
 
 /// Opens the HTML report of the first finding in a browser.
 pub(crate) fn open_first_report(results: &Results, console: &Console) {
-    let mut findings = results.scenarios.iter().flat_map(|scenario| &scenario.tally.findings);
-    match findings.find_map(|finding| finding.kept.as_ref()?.report.as_ref()) {
+    let mut kept = results.scenarios.iter().flat_map(|scenario| {
+        let of_seeds = scenario.tally.findings.iter().filter_map(|finding| finding.kept.as_ref());
+        scenario.call_reports.iter().chain(of_seeds)
+    });
+    match kept.find_map(|kept| kept.report.as_ref()) {
         Some(page) => browser::open(Path::new(page), console),
         None => console.print_note("--open: no finding has an HTML report; `run --open` shows the report of any run"),
     }
