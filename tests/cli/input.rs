@@ -203,7 +203,8 @@ fn replay_rejects_a_scenario() {
     let lab = Sandbox::calm();
     let said = lab.run(&["replay", "calm.json"]);
     assert_eq!(said.code, 2);
-    assert_snapshot!(said.err, @"error: calm.json: this is a scenario, not a reproducer; run it with `seedstorm run`");
+    assert!(said.err.contains("calm.json: this is a scenario, not a reproducer"), "{}", said.err);
+    assert!(said.err.contains("seedstorm replay calm.json --seed 0`"), "{}", said.err);
 }
 
 #[test]

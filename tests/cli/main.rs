@@ -14,6 +14,7 @@ mod figures;
 mod first_steps;
 mod fuzz;
 mod gate;
+mod guesses;
 mod guided;
 mod history;
 mod input;

@@ -79,7 +79,7 @@ fn input_that_cannot_be_shrunk_is_rejected_before_the_search() {
         (&["invalid.json"], 2, "there is no node 77"),
         (&["x.reproducer.json", "--out", "nowhere/y.json"], 2, "--out: directory nowhere does not exist"),
         (&["x.reproducer.json", "--out", "folder"], 2, "--out: folder is a directory; name a file in it"),
-        (&["x.reproducer.json", "--time", "0s"], 2, "--time must be longer than zero"),
+        (&["x.reproducer.json", "--time", "0s"], 2, "--for must be longer than zero"),
     ];
     let before = lab.files();
     for (args, code, words) in cases {

@@ -146,7 +146,7 @@ fn a_time_limit_ends_shrinking_in_the_middle_of_a_run() {
     lab.write("check.sh", r#"echo '{"valid": false}'"#);
     expect(&lab, "run s.json --out r.json", 1, &[]);
     lab.write("check.sh", "while :; do sleep 1; done");
-    expect(&lab, "shrink r.json --time 200ms", 6, &["--time ran out"]);
+    expect(&lab, "shrink r.json --time 200ms", 6, &["--for ran out"]);
     lab.write("check.sh", r#"echo >>runs; [ $(wc -l <runs) -gt 2 ] && sleep 999; echo '{"valid": false}'"#);
     let gate = "gate s.json --seeds 1 --recheck-every 0 --no-reports --shrink-time 200ms";
     expect(&lab, gate, 1, &["not shrunk: the time limit for shrinking was reached; raise it with --shrink-time"]);

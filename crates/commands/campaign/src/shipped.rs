@@ -2,6 +2,8 @@
 //!
 //! Only a program can contain them. If the library did, each edit of the guide would compile the library anew.
 
+mod topics;
+
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::OnceLock;
@@ -9,6 +11,7 @@ use std::sync::OnceLock;
 use crate::formats;
 use seedstorm_base::suggest::closest_name;
 use seedstorm_kernel::scenario::{Document, ScenarioError};
+use topics::{Entry, Kind};
 
 /// Texts by their paths, such as `scenarios/raft/default.json` and `guide/tutorials/ci.md`.
 static FILES: OnceLock<BTreeMap<String, &'static str>> = OnceLock::new();
@@ -16,6 +19,14 @@ static FILES: OnceLock<BTreeMap<String, &'static str>> = OnceLock::new();
 /// Records the files of this program. The first call counts.
 pub fn set(files: BTreeMap<String, &'static str>) {
     let _ = FILES.set(files);
+}
+
+/// The name and the description of each protocol of this program.
+static PROTOCOLS: OnceLock<Vec<(&'static str, &'static str)>> = OnceLock::new();
+
+/// Records the names and descriptions of this program's protocols, which errors search. The first call counts.
+pub fn set_protocols(protocols: Vec<(&'static str, &'static str)>) {
+    let _ = PROTOCOLS.set(protocols);
 }
 
 /// The text of the file with this path.
@@ -62,6 +73,17 @@ pub fn scenario(path: &Path) -> Option<(&'static str, &'static str)> {
 /// The built-in protocol that a path names without naming one of its scenarios. Each command then chooses one.
 pub fn protocol(path: &Path) -> Option<&'static str> {
     scenario(path).filter(|_| path.components().count() == 1)?.0.strip_suffix("/default")
+}
+
+/// The built-in models for `explore`, each with the name of its protocol.
+pub fn models() -> impl Iterator<Item = (&'static str, &'static str)> {
+    scenarios().filter_map(|(name, _)| Some((name.strip_prefix("explore/")?, name)))
+}
+
+/// Whether a path is a word without a directory or an ending, and nothing exists there.
+#[must_use]
+pub fn is_bare_word(path: &Path) -> bool {
+    path.to_str().is_some_and(|word| !word.contains(['/', '.']) && word != "-") && path.symlink_metadata().is_err()
 }
 
 /// The names of the built-in scenarios in a directory such as `scenarios/two_phase`, in the order of their files. There
@@ -112,7 +134,11 @@ pub fn load_only(path: &Path, only: &[String]) -> Result<Document, Vec<ScenarioE
             *error = ScenarioError { file, ..ScenarioError::new("--only", error.message.clone()) };
         }
         if let Some(word) = path.to_str().filter(|_| !path.exists()) {
-            errors[0].message += &hint(word).unwrap_or_default();
+            if is_bare_word(path) && scenarios().next().is_some() {
+                errors[0].message = unknown_word(word);
+            } else {
+                errors[0].message += &hint(word).unwrap_or_default();
+            }
         }
         errors
     })
@@ -124,6 +150,36 @@ pub fn check_only(document: &Document, only: &[String]) -> Result<(), ScenarioEr
         return Ok(());
     }
     Err(document.add_place(ScenarioError::new("", "--only needs a Compose file, or a scenario that names one")))
+}
+
+/// Says what there is in place of a word that names neither a file nor a built-in scenario.
+fn unknown_word(word: &str) -> String {
+    let files = std::fs::read_dir(".").into_iter().flatten().filter_map(|entry| Some(entry.ok()?.path()));
+    let mut files: Vec<_> =
+        files.filter(|file| file.extension().is_some_and(|it| it == "json") || formats::is_yaml(file)).collect();
+    files.sort();
+    let file = closest_name(word, files.iter().filter_map(|file| file.file_stem()?.to_str()))
+        .and_then(|near| files.iter().find(|file| file.file_stem().is_some_and(|stem| stem == near)))
+        .map_or_else(String::new, |file| format!(" (did you mean {}?)", file.display()));
+    let on_topic = topics::search(protocol_name(&word.to_lowercase()), &entries());
+    let built_in = on_topic.map(|found| format!("; built in on this topic: {found} (see `list scenarios`)"));
+    let built_in = built_in.or_else(|| hint(word).filter(|_| file.is_empty())).unwrap_or_else(|| {
+        let names: Vec<&str> = scenarios().filter_map(|(name, _)| name.strip_suffix("/default")).collect();
+        format!("; the built-in protocols are {} (see `list scenarios`)", names.join(", "))
+    });
+    format!("there is no such file{file}{built_in}")
+}
+
+/// Everything that can be run by its name.
+fn entries() -> Vec<Entry> {
+    let protocols = PROTOCOLS.get().into_iter().flatten();
+    let protocols = protocols.filter(|(name, _)| text(&format!("scenarios/{name}/default.json")).is_some());
+    let protocols = protocols.map(|&(name, about)| Entry { kind: Kind::Protocol, name, about: about.to_owned() });
+    let scenarios = scenarios().filter_map(|(name, text)| {
+        let kind = if name.starts_with("sweeps/") { Kind::Sweep } else { Kind::Scenario };
+        Some(Entry { kind, name, about: Document::parse(text).ok()?.value()["about"].as_str()?.to_owned() })
+    });
+    protocols.chain(scenarios).collect()
 }
 
 /// Names the built-in scenario that a missing file probably stands for.

@@ -6,6 +6,7 @@
 
 mod check;
 mod first_steps;
+mod guessed_options;
 mod help;
 mod scripted;
 
@@ -101,7 +102,7 @@ fn run_command(words: &[OsString], runners: &[&dyn Runner]) -> u8 {
     let matches = command().try_get_matches_from(words);
     let cli = match matches.and_then(|matches| Cli::from_arg_matches(&matches)) {
         Ok(cli) => cli,
-        Err(error) => return report_usage_error(&first_steps::with_right_command(error, words), words),
+        Err(error) => return report_usage_error(&first_steps::with_right_command(error, words, runners), words),
     };
     let _watchdog = interrupt::install();
     #[cfg(all(feature = "images", target_os = "linux", target_arch = "x86_64"))]
@@ -204,6 +205,7 @@ impl Command {
     }
 
     fn execute(&self, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
+        shipped::set_protocols(runners.iter().map(|runner| (runner.name(), runner.about())).collect());
         match self {
             Self::Run(args) => run::execute(args, runners, console),
             Self::Replay(args) => replay::execute(args, runners, console),

@@ -14,6 +14,7 @@ pub(crate) mod only;
 pub(crate) mod reproducer_args;
 pub(crate) mod reproducer_input;
 pub(crate) mod run_output;
+pub(crate) mod scenario_args;
 pub(crate) mod scenario_files;
 pub(crate) mod set_args;
 pub(crate) mod shard;

@@ -5,8 +5,10 @@ use std::path::Path;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
+use super::guessed_options;
 use crate::terminal::shell::{command, quote};
 use seedstorm_base::suggest::closest_name;
+use seedstorm_campaign::runner::Runner;
 use seedstorm_campaign::shipped;
 
 const STEPS: &[(&str, &str)] = &[
@@ -42,15 +44,24 @@ pub(super) fn text() -> Option<String> {
     Some(about.to_owned() + &steps.collect::<String>())
 }
 
-/// Lets the error about an unknown command name the one that was probably meant.
-pub(super) fn with_right_command(mut error: clap::Error, words: &[OsString]) -> clap::Error {
+/// Lets the error about an unknown command or option name the command that was probably meant.
+pub(super) fn with_right_command(mut error: clap::Error, words: &[OsString], runners: &[&dyn Runner]) -> clap::Error {
     let Some(word) = words.get(1).and_then(|word| word.to_str()) else { return error };
-    if error.kind() == ErrorKind::InvalidSubcommand {
+    let question = |meant: String| format!("did you mean `{}`?", command(&meant));
+    let tip = match error.kind() {
+        ErrorKind::InvalidSubcommand => {
+            Some(meant(word).map_or_else(|| format!("`{}` lists the commands", command("--help")), question))
+        }
+        ErrorKind::UnknownArgument => guessed_options::meant(words, runners).map(question),
+        _ => None,
+    };
+    if let Some(tip) = tip {
         error.remove(ContextKind::SuggestedSubcommand);
-        let tip = meant(word).map_or_else(
-            || format!("`{}` lists the commands", command("--help")),
-            |meant| format!("did you mean `{}`?", command(&meant)),
-        );
+        error.remove(ContextKind::SuggestedArg);
+        // It would show the option that clap has found similar.
+        if error.kind() == ErrorKind::UnknownArgument {
+            error.remove(ContextKind::Usage);
+        }
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
     }
     error

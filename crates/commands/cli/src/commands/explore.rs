@@ -1,7 +1,7 @@
 //! `explore`: goes through all runs of a small model.
 
 use std::num::NonZeroUsize;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde::Serialize;
@@ -16,9 +16,11 @@ use crate::terminal::console::Console;
 use crate::terminal::error::CliError;
 use crate::terminal::exit::Exit;
 use crate::terminal::progress::Progress;
+use crate::terminal::shell::command;
 use crate::terminal::units::{parse_size, wall_time};
 use seedstorm_campaign::campaign::{Job, ScenarioResults};
 use seedstorm_campaign::runner::Runner;
+use seedstorm_campaign::shipped;
 use seedstorm_explore::{self as explore, Options, Search};
 
 /// Run bounded model checking: try every order of messages, timers, crashes and requests
@@ -28,7 +30,7 @@ use seedstorm_explore::{self as explore, Options, Search};
 /// visited.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Scenario file, a built-in model such as explore/paxos (see `list scenarios`), or "-" for standard input
+    /// Scenario file, a protocol with a built-in model such as raft (see `list scenarios`), or "-" for standard input
     #[arg(value_name = "SCENARIO")]
     scenario: PathBuf,
     /// Inject this bug, as the scenario field "bug" does (see `list bugs`)
@@ -80,8 +82,22 @@ struct ExploreDocument<'a> {
     exit_code: u8,
 }
 
+/// The name of a built-in protocol stands for its model.
+fn model_path(path: &Path) -> Result<&Path, CliError> {
+    let Some(protocol) = shipped::protocol(path) else { return Ok(path) };
+    let model = shipped::models().find(|(own, _)| *own == protocol);
+    model.map(|(_, model)| Path::new(model)).ok_or_else(|| {
+        let others: Vec<&str> = shipped::models().map(|(protocol, _)| protocol).collect();
+        CliError::input(format!(
+            "{protocol} has no built-in model; these protocols have one: {}; `{}` tests it with random runs",
+            others.join(", "),
+            command(&format!("gate {protocol}")),
+        ))
+    })
+}
+
 pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
-    let document = load_or_read(&args.scenario, &[])?;
+    let document = load_or_read(model_path(&args.scenario)?, &[])?;
     check_is_scenario(&document)?;
     let mut job = Job::new(runners, document)?;
     if let Some(bug) = &args.bug {

@@ -6,6 +6,8 @@ use std::path::{Path, PathBuf};
 use crate::options::nearby::NearbyArgs;
 use crate::options::reproducer_input::{load_to_run, refuse_unknown};
 use crate::options::run_output::RunOutput;
+use crate::options::scenario_args::ScenarioArgs;
+use crate::options::single_run::Options;
 use crate::options::state_args::StateArgs;
 use crate::options::visit::VisitArgs;
 use crate::pipeline::recording::Recording;
@@ -34,17 +36,24 @@ use seedstorm_model::explain::Explanation;
 use seedstorm_model::fault::FaultEntry;
 use seedstorm_model::process::anchor::Anchor;
 
-/// Replay a reproducer and verify that the run is identical
+/// Replay a reproducer and verify that the run is identical, or replay one seed of a scenario
 ///
 /// Exits like the original run: with 1 if a safety property is violated, with 3 if a liveness property is violated, and
 /// with 0 if all properties hold. Exits with 4 if the run differs from the recorded run. If unmodified binaries run
 /// differently because they or the host have changed, seedstorm reports the change, and exits with 4 only if it cannot
 /// reproduce the verdict.
+///
+/// With a scenario and --seed, as in `replay raft --seed 95`, it does the same as `run`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Reproducer file written by a failing run
+    /// Reproducer file written by a failing run. With --seed: a scenario file, or a built-in scenario such as raft
     #[arg(value_name = "REPRODUCER")]
     file: PathBuf,
+    /// Replay this seed of a scenario
+    #[arg(long, value_name = "SEED")]
+    seed: Option<Seed>,
+    #[command(flatten)]
+    changes: ScenarioArgs,
     #[command(flatten)]
     state: StateArgs,
     /// Ignore fields and settings that this build does not know. This is the default for files from other versions, and
@@ -60,6 +69,11 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
+    args.changes.check_input("replay", &args.file, args.seed.is_some())?;
+    if let Some(seed) = args.seed {
+        let options = Options::new(seed, args.output.clone());
+        return args.changes.run(&args.file, (&options, &args.state, &args.visit), runners, console);
+    }
     if !args.ignore_unknown && !args.output.bisect {
         refuse_unknown(&args.file, runners)?;
     }

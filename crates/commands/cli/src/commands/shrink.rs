@@ -10,6 +10,8 @@ use serde::Serialize;
 
 use crate::options::reproducer_input::load_to_run;
 use crate::options::run_output::check_overwrite;
+use crate::options::scenario_args::ScenarioArgs;
+use crate::options::single_run::save_failure;
 use crate::pipeline::campaign::all_cores;
 use crate::pipeline::reproducer_file::default_output;
 use crate::pipeline::saved_report::SavedReport;
@@ -44,14 +46,19 @@ use seedstorm_kernel::sim::{Failure, FailureKind};
 /// there was no time to show that, and with 4 if the reproducer no longer fails as recorded.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Reproducer file written by a failing run
+    /// Reproducer file written by a failing run. With --seed: a scenario file, or a built-in scenario such as raft
     #[arg(value_name = "REPRODUCER")]
     file: PathBuf,
+    /// Run this seed of a scenario, write its reproducer to the directory "failures", and shrink that
+    #[arg(long, value_name = "SEED")]
+    seed: Option<Seed>,
+    #[command(flatten)]
+    changes: ScenarioArgs,
     /// Maximum number of runs for the search. The result depends on this number, but not on the speed of the machine
     #[arg(long, value_name = "RUNS", default_value = "20000", value_parser = parse_runs)]
     budget: u64,
     /// Stop after this much real time, such as 30s or 5min, and keep the best result so far
-    #[arg(long, value_name = "TIME")]
+    #[arg(long = "for", visible_alias = "time", value_name = "TIME")]
     time: Option<Span>,
     /// Number of parallel runs; the result does not depend on it [default: number of cores]
     #[arg(long, value_name = "N")]
@@ -104,9 +111,24 @@ struct ShrinkDocument<'a> {
 
 pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
     let start = Instant::now();
-    let (reproducer, runner, mut notes) = load_to_run(&args.file, runners, console)?;
-    let out = args.out.clone().unwrap_or_else(|| default_output(&args.file));
-    args.check(&out)?;
+    args.changes.check_input("shrink", &args.file, args.seed.is_some())?;
+    let Some(seed) = args.seed else { return shrink_file(args, (&args.file, start), runners, console) };
+    let (runner, document) = args.changes.load(&args.file, runners, console)?;
+    let file = save_failure((runner, &document), seed, &args.changes.words("gate", &args.file), console)?;
+    console.print_note(&format!("the reproducer of seed {seed} is {}", file.display()));
+    shrink_file(args, (&file, start), runners, console)
+}
+
+/// Shrinks the reproducer `source`. The time limit counts from `start`.
+fn shrink_file(
+    args: &Args,
+    (source, start): (&Path, Instant),
+    runners: &[&dyn Runner],
+    console: &mut Console,
+) -> Result<Exit, CliError> {
+    let (reproducer, runner, mut notes) = load_to_run(source, runners, console)?;
+    let out = args.out.clone().unwrap_or_else(|| default_output(source));
+    args.check(source, &out)?;
     let after = |nanos: u64| start.checked_add(Duration::from_nanos(nanos));
     let (deadline, for_report) = (args.time.and_then(|time| after(time.0)), u64::from(!args.no_report));
     let budget = ShrinkBudget {
@@ -120,7 +142,7 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     let jobs = args.jobs.unwrap_or_else(all_cores);
     let shrunk = shrink::shrink_with_jobs(runner, &reproducer, budget, jobs, (stop, &spinner));
     drop(spinner);
-    let shrunk = shrunk.map_err(|why| shrink_error(&args.file, &reproducer, &why))?;
+    let shrunk = shrunk.map_err(|why| shrink_error(source, &reproducer, &why))?;
     let took = start.elapsed().as_secs_f64();
     console.print_note(&format!("{} in {took:.1} s", plural(shrunk.runs, "run")));
     let _pending = args.out.as_ref().filter(|_| !shrunk.interrupted).map(|_| pending_files::hold(runner));
@@ -146,7 +168,7 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         console.print_json(&ShrinkDocument {
             seedstorm: FORMAT,
             version: env!("CARGO_PKG_VERSION"),
-            source: args.file.display().to_string(),
+            source: source.display().to_string(),
             exit_code: exit.code(),
             file,
             run: &run,
@@ -198,7 +220,7 @@ fn parse_runs(text: &str) -> Result<u64, String> {
     match text.parse() {
         Ok(0) => Err("a search needs at least one run".to_owned()),
         Ok(runs) => Ok(runs),
-        Err(_) => Err("expected a number of runs, such as 20000; for a time limit, use --time".to_owned()),
+        Err(_) => Err("expected a number of runs, such as 20000; for a time limit, use --for".to_owned()),
     }
 }
 
@@ -227,9 +249,9 @@ impl Args {
     }
 
     /// Checks before the search that the scenario can be written.
-    fn check(&self, out: &Path) -> Result<(), CliError> {
+    fn check(&self, source: &Path, out: &Path) -> Result<(), CliError> {
         if self.time == Some(Span::ZERO) {
-            return Err(CliError::input("--time must be longer than zero, such as 30s"));
+            return Err(CliError::input("--for must be longer than zero, such as 30s"));
         }
         let folder = parent_directory(out);
         if !folder.is_dir() {
@@ -238,7 +260,7 @@ impl Args {
         if out.is_dir() {
             return Err(CliError::input(format!("--out: {} is a directory; name a file in it", out.display())));
         }
-        if is_same_file(out, &self.file) {
+        if is_same_file(out, source) {
             return Err(CliError::input("--out: this is the reproducer itself; choose another file"));
         }
         check_overwrite(out, "--out", self.force)?;
@@ -254,7 +276,7 @@ fn shrink_error(file: &Path, reproducer: &Reproducer, error: &ShrinkError) -> Cl
         }
         ShrinkError::Interrupted if !interrupt::stop_flag().load(Ordering::Relaxed) => CliError::new(
             Exit::Unknown,
-            format!("{file}: --time ran out before the failure was reproduced; nothing was written"),
+            format!("{file}: the time of --for ran out before the failure was reproduced; nothing was written"),
         ),
         ShrinkError::Interrupted => CliError::new(
             Exit::Interrupted,

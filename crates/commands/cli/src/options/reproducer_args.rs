@@ -15,7 +15,7 @@ use seedstorm_base::atomic_file::parent_directory;
 use seedstorm_kernel::scenario::Reproducer;
 use seedstorm_kernel::sim::Outcome;
 
-#[derive(Debug, clap::Args)]
+#[derive(Debug, Default, clap::Args)]
 pub(crate) struct ReproducerArgs {
     /// Write the reproducer of a failing run to this file, or into this existing directory
     ///

@@ -38,7 +38,7 @@ use seedstorm_kernel::logs::{self, Reader};
 use seedstorm_kernel::sim::{Outcome, Tracer};
 use seedstorm_model::explain::Explanation;
 
-#[derive(Debug, clap::Args)]
+#[derive(Clone, Debug, Default, clap::Args)]
 pub(crate) struct RunOutput {
     /// Write an HTML report of the run to this file, with a diagram and a log
     #[arg(long, value_name = "FILE.html")]

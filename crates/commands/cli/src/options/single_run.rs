@@ -1,14 +1,14 @@
-//! Runs one seed of a scenario and reports the result, for `run` and `maelstrom`.
+//! Runs one seed of a scenario and reports the result, for `run`, `replay --seed` and `maelstrom`.
 
 use std::collections::BTreeSet;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use super::reproducer_args::{ReproducerArgs, SavedReproducer};
 use super::run_output::RunOutput;
 use super::scenario_files::note_roles;
 use super::state_args::StateArgs;
 use crate::pipeline::recording::Recording;
-use crate::pipeline::reproducer_file::create_reproducer;
+use crate::pipeline::reproducer_file::{FAILURES, create_reproducer};
 use crate::pipeline::run_request::RunRequest;
 use crate::report::TextFormat;
 use crate::report::run::json::RunDocument;
@@ -40,6 +40,13 @@ pub(crate) struct Options {
     pub(crate) reproducer_args: ReproducerArgs,
     #[command(flatten)]
     pub(crate) output: RunOutput,
+}
+
+impl Options {
+    /// The options of a command that writes its reproducer to the default path.
+    pub(crate) fn new(seed: Seed, output: RunOutput) -> Self {
+        Self { seed, reproducer_args: ReproducerArgs::default(), output }
+    }
 }
 
 /// A checked scenario, with everything that the seed drew for it.
@@ -84,6 +91,27 @@ pub(crate) fn run(
     captures.finish(console)?;
     state.note_early_end(&result.outcome, console);
     report((args, state), &prepared, &result, console)
+}
+
+/// Runs a seed without a report, and returns the path of its reproducer. It is an error if the run passes.
+pub(crate) fn save_failure(
+    (runner, document): (&dyn Runner, &Document),
+    seed: Seed,
+    search: &str,
+    console: &mut Console,
+) -> Result<PathBuf, CliError> {
+    let options = Options::new(seed, RunOutput::default());
+    let prepared = prepare(runner, document, &options, String::new())?;
+    let outcome = prepared.request().run(RunOptions::default())?.outcome;
+    if outcome.violation.is_none() {
+        let advice = format!("search for a seed that fails with `{}`", command(search));
+        return Err(CliError::input(format!("{}: seed {seed} violates no property; {advice}", prepared.source)));
+    }
+    let (_, saved) = save_and_verify(&options, &prepared, &outcome, &mut Vec::new(), console)?;
+    let advice = "work in another directory, or write the reproducer with `run --out`";
+    saved
+        .map(|saved| saved.path.into())
+        .ok_or_else(|| CliError::input(format!("{FAILURES}/ is not writable; {advice}")))
 }
 
 pub(crate) fn prepare<'e>(

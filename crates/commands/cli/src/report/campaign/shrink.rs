@@ -65,7 +65,7 @@ fn add_result(out: &mut TextReport, shrunk: &ShrunkScenario, names: &NodeNames, 
         (true, _) => "1-minimal: removing any remaining part makes the failure disappear",
         (false, true) => "not checked: the search was interrupted, and this is the best result so far",
         (false, false) => {
-            "not checked: the runs or the time ran out before each part was tried; raise --budget or --time"
+            "not checked: the runs or the time ran out before each part was tried; raise --budget or --for"
         }
     };
     let style = if shrunk.is_certified { TextStyle::Good } else { TextStyle::Warning };
