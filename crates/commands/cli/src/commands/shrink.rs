@@ -129,15 +129,7 @@ fn shrink_file(
     let (reproducer, runner, mut notes) = load_to_run(source, runners, console)?;
     let out = args.out.clone().unwrap_or_else(|| default_output(source));
     args.check(source, &out)?;
-    let after = |nanos: u64| start.checked_add(Duration::from_nanos(nanos));
-    let (deadline, for_report) = (args.time.and_then(|time| after(time.0)), u64::from(!args.no_report));
-    let budget = ShrinkBudget {
-        // The report gets the last tenth of the time.
-        deadline: args.time.and_then(|time| after(time.0 - time.0 / 10 * for_report)),
-        runs: args.budget,
-        events: u64::MAX,
-        ..ShrinkBudget::default()
-    };
+    let (deadline, budget) = args.limits(start);
     let (stop, spinner) = (interrupt::stop_flag(), Spinner::start("shrinking"));
     let jobs = args.jobs.unwrap_or_else(all_cores);
     let shrunk = shrink::shrink_with_jobs(runner, &reproducer, budget, jobs, (stop, &spinner));
@@ -246,6 +238,20 @@ impl Args {
             return Ok(None);
         }
         report.map(Some)
+    }
+
+    /// The deadline of the whole command, and the budget of the search.
+    fn limits(&self, start: Instant) -> (Option<Instant>, ShrinkBudget) {
+        let after = |nanos: u64| start.checked_add(Duration::from_nanos(nanos));
+        let for_report = u64::from(!self.no_report);
+        let budget = ShrinkBudget {
+            // The report gets the last tenth of the time.
+            deadline: self.time.and_then(|time| after(time.0 - time.0 / 10 * for_report)),
+            runs: self.budget,
+            events: u64::MAX,
+            ..ShrinkBudget::default()
+        };
+        (self.time.and_then(|time| after(time.0)), budget)
     }
 
     /// Checks before the search that the scenario can be written.
