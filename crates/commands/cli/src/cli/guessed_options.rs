@@ -45,9 +45,13 @@ pub(super) fn meant(words: &[OsString], runners: &[&dyn Runner]) -> Option<Strin
     let all = super::command();
     let corrected =
         [typed].into_iter().chain(COMMANDS).filter(|name| *name != "replay" || has_seed).find_map(|name| {
-            let corrected = correct(all.find_subcommand(name)?, words, &settings)?;
+            let command = all.find_subcommand(name)?;
+            let corrected = correct(command, words, &settings)?;
             let line = std::iter::once("seedstorm").chain(corrected.iter().map(String::as_str));
-            all.clone().try_get_matches_from(line).is_ok().then_some(corrected)
+            let matches = all.clone().try_get_matches_from(line).ok()?;
+            // `sweep` parses without a scenario, but then means the application in the working directory.
+            let has_scenario = matches.subcommand()?.1.contains_id(command.get_positionals().next()?.get_id().as_str());
+            (name == typed || has_scenario).then_some(corrected)
         })?;
     Some(corrected.iter().map(|word| quote(word)).collect::<Vec<_>>().join(" "))
 }
@@ -118,9 +122,10 @@ fn example(fault: PlainFault) -> &'static str {
 #[cfg(all(test, feature = "schema"))]
 mod tests {
     use super::*;
+    use seedstorm_built_in::BUILT_IN;
 
     fn meant_by(typed: &str) -> Option<String> {
-        meant(&["seedstorm"].into_iter().chain(typed.split(' ')).map(OsString::from).collect::<Vec<_>>(), &[])
+        meant(&["seedstorm"].into_iter().chain(typed.split(' ')).map(OsString::from).collect::<Vec<_>>(), BUILT_IN)
     }
 
     #[test]
