@@ -142,6 +142,14 @@ fn a_thread_may_yield_while_another_sleeps() {
     assert_eq!(log(&lab, "--faults none"), ["test done"]);
 }
 
+#[test]
+fn a_yield_lets_the_waiting_thread_run() {
+    let lab = project("services: {test: {command: ./handover}}", &[]);
+    if crate::programs::compile(&lab, "handover", include_str!("handover.c"), &["-pthread"]) {
+        expect(&lab, 0, "run compose.yaml --faults none");
+    }
+}
+
 /// Without the time limit, the first seed that draws an odd number would compute for an hour.
 #[test]
 fn a_time_limit_cancels_a_run_that_does_not_end() {

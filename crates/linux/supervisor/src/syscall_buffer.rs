@@ -62,6 +62,8 @@ struct Layout {
     /// How many futexes of the process threads wait on, or -1 if there are too many, and their addresses.
     futex_count: u64,
     futexes: [u64; FUTEXES],
+    /// Whether no other thread is runnable, so that `sched_yield` returns at once.
+    is_alone: u64,
 }
 
 const _: () = assert!(BUFFER + size_of::<Layout>() <= VDSO && size_of::<Slot>() == 64);
@@ -101,8 +103,11 @@ global_asm!(
     // Each answer goes on at 7 with the result in `rcx`, or at 8 with a number of bytes in `rdx`, too.
     "xor ecx, ecx",
     "cmp rax, {sched_yield}",
-    "je 7f",
-    "mov rcx, [r11 + {process}]",
+    "jne 13f",
+    "cmp qword ptr [r11 + {is_alone}], 0",
+    "je 9f",
+    "jmp 7f",
+    "13: mov rcx, [r11 + {process}]",
     "cmp rax, {getpid}",
     "je 7f",
     "mov rcx, [r11 + {thread}]",
@@ -194,6 +199,7 @@ global_asm!(
     "cmp rax, [r11 + {calls}]",
     "cmova rax, [r11 + {calls}]",
     "mov [r11 + {calls}], rax",
+    "mov qword ptr [r11 + {is_alone}], 0",
     "mov ecx, 1",
     "7: xor edx, edx",
     "8: add rdx, [rbp + 56]",
@@ -241,6 +247,7 @@ global_asm!(
     calls_from_wake = const offset_of!(Layout, calls_from_wake),
     futex_count = const offset_of!(Layout, futex_count),
     futexes = const offset_of!(Layout, futexes),
+    is_alone = const offset_of!(Layout, is_alone),
     wake = const WAKE,
     futex = const libc::SYS_futex,
     sched_yield = const libc::SYS_sched_yield,
@@ -341,6 +348,11 @@ impl SyscallBuffer {
         let count = places.zip(&mut addresses).map(|(place, address)| self.set(place, address)).count() as u64;
         self.set(offset_of!(Layout, futex_count), if addresses.next().is_some() { u64::MAX } else { count });
         self.set(offset_of!(Layout, calls_from_wake), calls_after_wake.map_or(0, |calls| calls + 1));
+    }
+
+    /// Lets `sched_yield` be answered only while no other thread is runnable.
+    pub(crate) fn prepare_yield(&self, is_alone: bool) {
+        self.set(offset_of!(Layout, is_alone), is_alone.into());
     }
 
     pub(crate) fn prepare(&mut self, fd: i32, prepared: &Prepared<'_>) {

@@ -112,6 +112,7 @@ impl<W: World> Machine<W> {
             None => self.prepare_descriptors(index),
         };
         self.prepare_futexes(index, until);
+        self.buffering.buffer.prepare_yield(self.scheduler.runnable().next().is_none());
         // A thread that keeps polling in vain is delayed, which the buffer cannot do.
         let polls = POLLS_WITHOUT_DELAY.saturating_sub(self.threads[index].empty_polls);
         let calls = if has_epoll { calls.min(polls) } else { calls };
@@ -225,7 +226,8 @@ impl<W: World> Machine<W> {
             || is_futex
                 && std::mem::take(&mut self.scheduler.has_woken)
                 && !Self::switches_after_wake(self.world.random());
-        goes_on && keeps_running && matches!(answer, Answer::Return(value) if value == result)
+        let has_yielded = std::mem::take(&mut self.scheduler.has_yielded);
+        goes_on && keeps_running && !has_yielded && matches!(answer, Answer::Return(value) if value == result)
     }
 
     /// If a signal has stopped a thread in the code of the syscall buffer, then because it can't reach the memory that

@@ -153,6 +153,7 @@ impl<W: World> Machine<W> {
     /// Gives a thread its answer. Returns `false` if it does not go on.
     fn continues(&mut self, index: usize, answer: Option<Answer>) -> bool {
         let has_woken = std::mem::take(&mut self.scheduler.has_woken);
+        let has_yielded = std::mem::take(&mut self.scheduler.has_yielded);
         let answer = answer.map(|answer| self.interrupted_by_fault(index, answer));
         self.clock.set(self.now);
         if self.hold_if_stopped(index, answer.as_ref()) {
@@ -165,6 +166,11 @@ impl<W: World> Machine<W> {
             && (self.is_anchored_after(index, value) || self.is_delayed(index))
         {
             self.put_back(index, Next::Return(value));
+            return false;
+        }
+        if has_yielded {
+            self.threads[index].state = State::Ready(Next::Return(0));
+            self.scheduler.put_last(index);
             return false;
         }
         // The thread that was woken may run first, or even do all of its work.
@@ -197,6 +203,12 @@ impl<W: World> Machine<W> {
             Some(Answer::End) => return false,
         }
         true
+    }
+
+    /// Lets the other runnable threads run before the call returns.
+    pub(crate) fn sched_yield(&mut self) -> Answer {
+        self.scheduler.has_yielded = self.scheduler.runnable().count() > 0;
+        Answer::Return(0)
     }
 
     /// Takes the processor from a thread until all others wait or have done much.

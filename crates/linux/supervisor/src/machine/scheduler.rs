@@ -56,6 +56,8 @@ pub(crate) struct Scheduler {
     switches_after: u64,
     /// Whether the current system call has woken a thread.
     pub(super) has_woken: bool,
+    /// Whether it is a `sched_yield` that another thread can make use of.
+    pub(super) has_yielded: bool,
     events: BinaryHeap<Reverse<(u64, u64, Event)>>,
     /// How many events have been scheduled, and how many waits have begun.
     pub(crate) scheduled: u64,
@@ -132,6 +134,12 @@ impl Scheduler {
             self.returns_after = DESCHEDULED_FOR;
         }
         self.descheduled.push(thread);
+    }
+
+    /// Puts a thread behind all others that are runnable, as `sched_yield` does.
+    pub(super) fn put_last(&mut self, thread: usize) {
+        self.ready.append(&mut self.descheduled);
+        self.deschedule(thread);
     }
 
     pub(super) fn park(&mut self, thread: usize) {

@@ -302,7 +302,7 @@ emulated {
     capset(header: Ptr, sets: Ptr) => m.capset(t, header, sets);
 
     // Scheduling and limits
-    sched_yield() [buffered] => DONE;
+    sched_yield() [buffered] => Ok(m.sched_yield());
     sched_getaffinity(id: Int, size: Uint, mask: Ptr) => m.sched_getaffinity(t, id, size, mask);
     sched_setaffinity(id: Int, size: Uint, mask: Ptr) "The setting is only remembered." => m.sched_setaffinity(t, id, size, mask);
     sched_getscheduler(id: Int) => value(m.task(t, id)?.policy[0] as u64);
