@@ -271,3 +271,22 @@ fn an_embedded_scenario_can_name_a_compose_file() {
     write(json!({ "command": "true" }));
     assert!(!expect(&lab, 0, "sweep sweep.json --json").out.contains(".tmp"));
 }
+
+#[test]
+fn a_sweep_over_loss_says_that_tcp_has_no_congestion_control() {
+    if !require("/usr/bin/python3") {
+        return;
+    }
+    let lab = with_script("sleep 1");
+    lab.write(
+        "sweep.json",
+        r#"{"seedstorm": 1, "scenario": "compose.yaml", "vary": [], "charts": [{"name": "a", "figure": "requests"}]}"#,
+    );
+    let sweep =
+        |more: &str| expect(&lab, 0, &format!("sweep sweep.json --seeds 1 --out out --vary api.loss=0%,5% {more}"));
+    let (text, document) = (sweep("").unwrapped(), sweep("--json").json());
+    let files = ["out/index.html", "out/a.svg"].map(|name| std::fs::read_to_string(lab.path(name)).unwrap());
+    for report in [text, document["notes"].to_string()].iter().chain(&files) {
+        assert_has(report, &["TCP has no congestion control"]);
+    }
+}

@@ -7,11 +7,15 @@ use serde_json::Value;
 use super::axis::Axis;
 use super::design::Design;
 use crate::settings::{self, PlainFault};
+use seedstorm_application::spec::PROTOCOL;
 use seedstorm_kernel::scenario::ScenarioError;
 
 /// The axes of a sweep that names none.
 const IN_TURN: [&str; 4] =
     ["crashes=0..30", "partitions=0..30", "loss=0%..30%", "delay=0ms,10ms,20ms,50ms,100ms,200ms,400ms"];
+
+const NO_CONGESTION_CONTROL: &str = "TCP has no congestion control in this simulation, so under loss a large transfer \
+    can take several times as long on Linux";
 
 impl Design {
     /// Turns the axes that have the name of a fault into axes of that fault, unless an application has a variable of
@@ -74,6 +78,13 @@ impl Design {
             }
         }
         notes
+    }
+
+    /// Returns what the figures leave out, if an axis changes the packet loss between programs.
+    pub(crate) fn tcp_note(&self) -> Option<&'static str> {
+        let is_loss = |path: &str| settings::path_of(path).rsplit('.').take(2).any(|field| field == "loss");
+        let has_programs = self.application.is_some() || self.scenario["protocol"] == PROTOCOL;
+        (has_programs && self.vary.iter().flat_map(Axis::paths).any(is_loss)).then_some(NO_CONGESTION_CONTROL)
     }
 
     /// Returns a sentence if an axis makes a fault too rare for the length of a run. It names the highest such rate.

@@ -92,6 +92,7 @@ impl Page<'_> {
     fn write(&self, page: &mut String) -> fmt::Result {
         let design = &self.results.header.design;
         self.write_head(page)?;
+        self.write_notes(page)?;
         if self.is_application() {
             self.write_overview(page)?;
         }

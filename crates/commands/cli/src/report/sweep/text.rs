@@ -283,6 +283,9 @@ pub struct SweepDocument<'a> {
     results: &'a Results,
     /// The comparison with theory, by chart.
     theory: Vec<Agreement<'a>>,
+    /// What the reader should know about the figures.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    notes: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     baseline: Option<&'a Comparison>,
     exit_code: u8,
@@ -308,5 +311,5 @@ pub fn document<'a>(
         let theory = drawn.theory?.name;
         Some(Agreement { chart: &drawn.name, theory, held: drawn.compared, parted: &drawn.mismatches })
     });
-    SweepDocument { results, theory: theory.collect(), baseline, exit_code }
+    SweepDocument { results, theory: theory.collect(), notes: notes(results), baseline, exit_code }
 }

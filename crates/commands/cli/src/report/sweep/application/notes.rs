@@ -15,9 +15,10 @@ use seedstorm_campaign::application_grid::{Point, condition, is_own_path};
 const NOT_DECODED: &str = "the requests of the load use TLS or a protocol that seedstorm does not decode, so it is not \
     known whether they succeed; first_answer, refused and reset take the place of latency and availability";
 
-/// Returns the notes about these results. A sweep over a protocol has none.
+/// Returns the notes about these results. A sweep over a state machine has none.
 pub(crate) fn notes(results: &Results) -> Vec<String> {
-    let (design, mut notes) = (&results.header.design, Vec::new());
+    let design = &results.header.design;
+    let mut notes = Vec::from_iter(design.tcp_note().map(str::to_owned));
     if design.application.is_none() || results.cells.is_empty() {
         return notes;
     }

@@ -30,8 +30,9 @@ impl ChartBuilder<'_> {
         let protocol = self.protocol().filter(|_| !self.spec.title.is_empty());
         let runs = protocol.map_or(runs.clone(), |protocol| format!("{protocol}, {runs}"));
         let about = if about.is_empty() { String::new() } else { format!("{about}; ") };
+        let tcp = self.design.tcp_note().map(|note| format!(" {note}.")).unwrap_or_default();
         format!(
-            "{own}{about}{fixed}{runs}{}.{}{}{}{}{}{}",
+            "{own}{about}{fixed}{runs}{}.{}{}{}{}{}{}{tcp}",
             self.interval_text(body),
             self.routes_text(),
             self.open_text(body),

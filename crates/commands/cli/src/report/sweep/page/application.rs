@@ -23,11 +23,15 @@ const ROUTE_FIGURES: [&str; 6] =
 const LINK_FIGURES: [&str; 4] = [REQUESTS, "refused", "reset", "first_answer.p50"];
 
 impl Page<'_> {
-    /// Writes what comes before the charts.
-    pub(super) fn write_overview(&self, page: &mut String) -> fmt::Result {
+    pub(super) fn write_notes(&self, page: &mut String) -> fmt::Result {
         for note in notes(self.results) {
             writeln!(page, "<p class=\"note\"><b>Note:</b> {}.</p>", Escaped(note))?;
         }
+        Ok(())
+    }
+
+    /// Writes what comes before the charts.
+    pub(super) fn write_overview(&self, page: &mut String) -> fmt::Result {
         page.push_str("<div class=\"overview\">\n");
         service_map::write(page, self.results)?;
         self.write_dependencies(page)?;
