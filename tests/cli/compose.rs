@@ -19,6 +19,7 @@ mod large_suites;
 mod linux;
 mod live;
 mod local_servers;
+mod long_partitions;
 mod loopback;
 mod loops;
 mod networks;

@@ -9,6 +9,7 @@ pub mod event;
 pub mod fault_times;
 pub mod large_suite;
 pub mod lifecycle;
+pub mod long_partition;
 mod meter;
 pub mod presets;
 pub mod roles;

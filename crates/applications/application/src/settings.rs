@@ -260,6 +260,11 @@ pub struct Settings {
     /// has only the delays of a busy machine. A kind of fault under `faults` replaces the same kind in the preset.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub fault_level: Option<FaultLevel>,
+    /// Whether every fifth seed of the levels "default" and "harsh" ends with a partition of 60 to 90 seconds, and as
+    /// long again to recover. This applies only if all tests run after the faults. Default: true, unless the scenario
+    /// states `run_for`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub long_partitions: Option<bool>,
     /// Stops the faults when the test has got far enough, even if `run_for` has not passed. seedstorm sets this from
     /// the trial run, unless the scenario states `run_for` or a timeline.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -482,6 +487,7 @@ impl Default for Settings {
             suite_starts_at: None,
             wait_for_setup: false,
             fault_level: None,
+            long_partitions: None,
             quiet_after: None,
             traffic: None,
             kill_within: None,

@@ -28,7 +28,7 @@ use crate::lifecycle::DEFAULT_TIMEOUT;
 use crate::presets::Scale;
 use crate::settings::{FaultLevel, When};
 use crate::spec::{Application, Role, StartUp};
-use crate::{presets, stored};
+use crate::{long_partition, presets, stored};
 use discovery::Discovery;
 pub use discovery::{LoopLimits, PassedTrial, TrialRun, TrialRunner, TrialScope, possible_causes};
 use fault_period::{FaultPeriod, rounded_up};
@@ -108,6 +108,7 @@ pub fn complete(
         profile = Some(timing::profile(&application, &discovery, period.longest));
         stored::edit(&mut scenario.params, |settings| discovery.loop_limits.apply(settings))?;
         add_boot(scenario, &application, &discovery, period)?;
+        long_partition::complete(&application, scenario, length.is_some())?;
     }
     let mut level = None;
     stored::edit(&mut scenario.params, |settings| level = settings.fault_level.take())?;

@@ -61,6 +61,7 @@ impl Protocol for AnyProgram {
         "servers",
         "containers",
         "fault_level",
+        "long_partitions",
         "quiet_after",
         "traffic",
         "kill_within",

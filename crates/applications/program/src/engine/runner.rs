@@ -4,9 +4,9 @@ use std::cell::{Cell, OnceCell};
 use std::collections::BTreeSet;
 
 use seedstorm_application::fault_times::FaultTimes;
-use seedstorm_application::large_suite;
 use seedstorm_application::presets::{apply_grace_periods, is_exposed};
 use seedstorm_application::spec::{Application, StartUp};
+use seedstorm_application::{large_suite, long_partition};
 use seedstorm_base::ids::NodeNames;
 use seedstorm_base::rng::{Digest, Seed, Seeds};
 use seedstorm_kernel::activity;
@@ -82,6 +82,12 @@ impl ProgramRunner {
     ) -> Result<FaultPlan, ScenarioError> {
         if !self.has_applications {
             return draw(scenario);
+        }
+        if let Some(usual) = long_partition::usual_part(scenario) {
+            let mut plan = self.plan_by(draw, &usual)?;
+            let is_stated = |id: &str| scenario.faults.timeline.iter().any(|entry| entry.id == id);
+            plan.timeline.extend(draw(scenario)?.timeline.into_iter().filter(|entry| is_stated(&entry.id)));
+            return Ok(plan);
         }
         let times = FaultTimes::of(scenario)?;
         let mut plan = draw(times.as_ref().map_or(scenario, |times| &times.to_draw))?;
@@ -245,7 +251,11 @@ impl Runner for ProgramRunner {
     }
 
     fn narrow(&self, scenario: &mut Scenario, seed: Seed) -> Result<bool, ScenarioError> {
-        if self.has_applications { large_suite::narrow(scenario, seed) } else { Ok(false) }
+        if !self.has_applications {
+            return Ok(false);
+        }
+        let has_changed = long_partition::narrow(scenario, seed)?;
+        Ok(large_suite::narrow(scenario, seed)? || has_changed)
     }
 
     fn node_names(&self, scenario: &Scenario) -> NodeNames {
