@@ -62,17 +62,55 @@ fn a_file_that_was_not_synced_and_a_directory_that_was_not_synced_have_different
         (0..6).map(|seed| expect(&lab, 1, &format!("run compose.yaml --seed {seed}")).unwrapped()).collect::<String>()
     };
     let (file, directory) = (stories("echo second > new; sync ."), stories("echo second > new; sync new; mv new data"));
-    assert_has(&file, &["lost write of 7 bytes", "(an fsync of /var/lib/new would have saved it)"]);
-    assert_has(
-        &directory,
-        &[
-            "lost rename /var/lib/new to /var/lib/data (an fsync of the directory /var/lib would have saved it)",
-            "kept rename /var/lib/new to /var/lib/data",
-        ],
-    );
-    assert!(!file.contains("of the directory") && !directory.contains("lost write"), "{file}\n{directory}");
+    assert_has(&file, &["lost write of 7 bytes"]);
+    assert_has(&directory, &["lost rename /var/lib/new to /var/lib/data", "kept rename /var/lib/new to /var/lib/data"]);
+    assert!(!file.contains("would have saved") && !directory.contains("lost write"), "{file}\n{directory}");
     assert_has(&stories("chmod 600 data"), &["lost set the mode of /var/lib/data to 600"]);
     assert_has(&expect(&store("echo second > new; sync"), 1, "run compose.yaml").out, &["lost nothing"]);
+}
+
+#[test]
+fn an_fsync_is_advised_only_for_the_file_whose_loss_causes_the_failure() {
+    let compose = "x-seedstorm:
+  faults: {timeline: [{id: off, after: {fact: line saved}, lasts: 10ms, who: db, kind: {crash: {unsynced: none}}}]}
+services:
+  db: {command: sh db.sh}";
+    for (save, advice) in [
+        ("echo second >> data", "fsync of /var/lib/data would have saved it"),
+        ("echo second > new; sync new; mv new data", "fsync of the directory /var/lib would have saved it"),
+    ] {
+        let script = format!(
+            "cd /var/lib; if [ -e data ]; then grep -q second data && exec sleep 999; exit 1; fi
+            touch data log; sync; sleep 1.5; {save}; echo text >> log; echo saved; sleep 999"
+        );
+        let said = expect(&project(compose, &[("db.sh", &script)]), 1, "run compose.yaml").unwrapped();
+        assert_has(&said, &[advice, "to /var/lib/log"]);
+        assert_eq!(said.matches("would have saved").count(), 1, "{said}");
+    }
+}
+
+#[test]
+fn a_test_that_fails_without_faults_is_shown_with_the_errors_of_the_services() {
+    let compose = "services:
+  api: {command: sh -c 'echo ERROR at the start; sleep 2; echo ERROR no such table; sleep 999'}
+  db: {command: sh -c 'sleep 2.1; echo level=error disk quota; sleep 999'}
+  test: {command: sh -c 'sleep 3; exit 1', x-seedstorm: {test: once}}";
+    let screen = first_screen(&expect(&project(compose, &[]), 1, "run compose.yaml --faults none").out);
+    assert_has(&screen, &["api: ERROR no such table", "db: level=error disk quota"]);
+    assert!(!screen.contains("api: ERROR at the start"), "{screen}");
+}
+
+#[test]
+fn log_lines_have_the_time_of_the_simulation_under_drift() {
+    let compose = "x-seedstorm:
+  faults: {timeline: [{id: fast, at: 0s, lasts: 9s, who: api, kind: {drift: {ppm: 1000000}}}]}
+services:
+  api: {command: sh -c 'sleep 8; echo tick; sleep 999'}
+  test: {command: sh -c 'sleep 4; echo tock', x-seedstorm: {test: once}}";
+    let said = expect(&project(compose, &[]), 0, "run compose.yaml --logs");
+    let all = format!("{}{}", said.out, said.err);
+    let line = all.lines().find(|line| line.ends_with("tick")).unwrap();
+    assert!(line.trim_start().starts_with("4."), "{line}");
 }
 
 #[test]

@@ -4,6 +4,7 @@
 //! same boot. If they pass, a few more runs check which faults are to blame.
 
 mod confirmation;
+mod lost_files;
 mod reruns;
 mod source;
 
@@ -136,7 +137,7 @@ pub fn diagnose(run: FailedRun<'_>, options: Options<'_>, stop: &AtomicBool) -> 
 
 fn explain(
     (run, violation): (FailedRun<'_>, &Violation),
-    failing: Account,
+    mut failing: Account,
     (shared, known): (Option<&SharedRuns>, Option<&Known>),
     stop: &AtomicBool,
 ) -> Diagnosis {
@@ -158,6 +159,9 @@ fn explain(
         }
     });
     let story = comparison.story(cause);
+    if let Some(file) = lost_files::decisive(&failing, story.faults(), &|file| reruns.sparing(file)) {
+        lost_files::mark(&mut failing, &file);
+    }
     let source = story.test.as_ref().and_then(|test| source::of_test(run.scenario, test, &failing));
     Diagnosis { failing, passing, story: Some(story), source }
 }

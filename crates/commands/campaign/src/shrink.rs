@@ -268,9 +268,9 @@ fn result_of(search: &mut Search<'_>, reproducer: &Reproducer, before: Size, con
         why += "; the shrunk scenario has other seeds than the original run";
     }
     // A broken call is the only difference from a run that has passed.
-    let may_shift_timing = search.is_expensive && !search.is_stepped() && !scenario.faults.timeline.is_empty();
-    if may_shift_timing && broke_in.is_some_and(|share| share.is_never()) {
-        why += "; it passed under all other seeds that were tried, so its faults may only shift the timing";
+    let may_need_seed = search.is_expensive && !search.is_stepped() && !scenario.faults.timeline.is_empty();
+    if may_need_seed && broke_in.is_some_and(|share| share.is_never()) {
+        why += "; it passed under all other seeds that were tried, so it also depends on the timing of this seed";
     }
     scenario.broke_in = broke_in;
     scenario.failure = Some(search.best.failure.identity());

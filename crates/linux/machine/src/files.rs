@@ -18,6 +18,7 @@ mod path_text;
 mod power_failure;
 mod preview;
 mod resolve;
+mod restore;
 mod sync;
 #[cfg(test)]
 mod tests;
@@ -222,6 +223,10 @@ impl Durable for Files {
 
     fn describe_loss(&self, pending: &[&Change], keep: &mut dyn FnMut(u64) -> u64) -> Vec<UnsyncedChange> {
         self.losses(pending, keep)
+    }
+
+    fn restore(&mut self, before: &Self, path: &str) {
+        self.restore_path(before, path);
     }
 
     fn export(&self, directory: &str, each: &mut dyn FnMut(ExportedFile)) -> Result<(), String> {

@@ -7,9 +7,19 @@ use std::path::PathBuf;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Time;
 use seedstorm_model::process::capture::{Captured, NodeEvent};
+use serde::{Deserialize, Serialize};
 
 /// Receives what nodes do, in the order in which it happens.
 pub type Capture = Box<dyn FnMut(Captured)>;
+
+/// A file or a directory that the power failures of a node leave intact, to find out whether a failure needs its loss.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SparedFile {
+    /// The node.
+    pub node: NodeId,
+    /// Its absolute path.
+    pub path: String,
+}
 
 /// What is captured in a run.
 #[derive(Default)]
@@ -19,6 +29,7 @@ pub(crate) struct Session {
     pub(crate) core_file: Option<PathBuf>,
     /// The text of a log line at which the run stops, until that is logged.
     pub(crate) awaited_line: Option<String>,
+    pub(crate) spared: Option<SparedFile>,
 }
 
 thread_local! {
@@ -58,6 +69,17 @@ pub fn report(event: impl FnOnce() -> NodeEvent) {
     if let Some((at, node)) = TURN.get().filter(|_| is_on()) {
         report_at(at, node, event());
     }
+}
+
+/// The path that a power failure of this node leaves intact, if there is one.
+pub(crate) fn spared_path(node: NodeId) -> Option<String> {
+    SESSION.with_borrow(|session| session.spared.as_ref().filter(|it| it.node == node).map(|it| it.path.clone()))
+}
+
+/// The simulation's time at the start of the current turn, whatever the clocks of its node show.
+#[must_use]
+pub fn turn_start() -> Option<Time> {
+    TURN.get().map(|(at, _)| at)
 }
 
 pub(crate) fn set_turn(turn: Option<(Time, NodeId)>) {

@@ -5,7 +5,7 @@ use std::cell::Cell;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Time;
 
-/// Gets a line of a node's log, without its end, and the time on the node's clock.
+/// Gets a line of a node's log, without its end, and the simulation's time.
 pub type Reader = fn(Time, NodeId, &str);
 
 thread_local! {

@@ -21,7 +21,8 @@ pub struct Story {
     pub all_faults: usize,
     /// Its lines, in the order of time. [`best`](Self::best) selects fewer.
     pub lines: Vec<StoryLine>,
-    /// The entries of the errors and the frames that the caller of a broken call has logged only in this run.
+    /// The entries of the errors and the frames that the caller of a broken call has logged only in this run. If
+    /// a test fails without any fault: those of the errors that services have logged during it.
     pub logged: Vec<usize>,
     /// Both runs side by side, around the lines. It is empty if no run has passed.
     pub rows: Vec<Row>,

@@ -61,6 +61,9 @@ impl Comparison<'_> {
         selection.add_reconnects();
         selection.add_exits();
         selection.add_logs();
+        if story.all_faults == 0 || matches!(story.cause, Cause::AlwaysFails { .. } | Cause::Race) {
+            selection.quote_errors_during_test();
+        }
         selection.add_subject();
         selection.add_surroundings();
         (story.lines, story.logged) = (selection.in_order(), selection.logged);

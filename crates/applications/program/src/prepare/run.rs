@@ -31,7 +31,8 @@ pub(crate) fn context_for(scenario: &Scenario, plan: &FaultPlan, options: &RunOp
     let is_observed = options.observer.is_some() || !options.nodes.is_empty() || logs::reader().is_some();
     let Inspection { capture, visitor, settings } = &options.inspection;
     let looks_inside = settings.stop_at.is_some() || settings.export.is_some() || settings.core_file.is_some();
-    let is_inspected = visitor.is_some() || capture.is_some() && looks_inside;
+    // A run that spares a file must share no snapshot with the ordinary run of its plan.
+    let is_inspected = visitor.is_some() || capture.is_some() && looks_inside || settings.spared.is_some();
     snapshots::hand_over_trials();
     let mut forks = Vec::new();
     if !is_observed && !is_inspected {

@@ -86,7 +86,8 @@ impl Observer for NodeWorld {
         if self.rules.is_traced
             && let Some(read) = logs::reader()
         {
-            read(Time(now), me, &excerpt(&call, 0));
+            let in_turn = |start: Time| Time((start.0 + now).saturating_sub(self.sockets.now));
+            read(seedstorm_kernel::capture::turn_start().map_or(Time(now), in_turn), me, &excerpt(&call, 0));
         }
         RunContext::with(|context| {
             if let Some(calls) = &mut context.calls {

@@ -15,7 +15,7 @@ use seedstorm_kernel::panics::{CaughtPanic, catch_panic};
 use seedstorm_kernel::scenario::{Document, Expect, Scenario, ScenarioError, open_settings, own_bugs};
 use seedstorm_kernel::sim::{Failure, FailureKind, Liveness, OperationCounts, Outcome, PANIC};
 use seedstorm_model::fault::FaultPlan;
-use seedstorm_model::fault::coverage::FaultCoverage;
+use seedstorm_model::fault::coverage::{FaultCoverage, FaultLength};
 use seedstorm_model::orchestrator::Assertions;
 use seedstorm_model::process::PointCounts;
 use seedstorm_model::protocol::BugInfo;
@@ -57,6 +57,8 @@ pub struct SeedResult {
     pub converged: Option<Span>,
     /// Which faults were planned, and which took effect.
     pub ledger: FaultCoverage,
+    /// In a run of programs, the longest fault that took effect.
+    pub longest_fault: Option<FaultLength>,
     /// How often each fault point was reached and hit.
     pub points: BTreeMap<String, PointCounts>,
     /// How often each enabled property was checked non-vacuously.
@@ -262,6 +264,7 @@ impl SeedResult {
             lasted: outcome.ended_at.since(Time::ZERO),
             excused: outcome.liveness == Liveness::Excused,
             unconnected: outcome.unconnected,
+            longest_fault: outcome.longest_fault,
             empty: outcome.empty.is_some(),
             refused: outcome.counters.refused > 0,
             converged: match &outcome.liveness {
@@ -306,6 +309,7 @@ impl SeedResult {
             lasted: Span::ZERO,
             excused: false,
             unconnected: false,
+            longest_fault: None,
             empty: false,
             refused: false,
             converged: None,

@@ -13,7 +13,7 @@ use super::warnings::{self, RunWarning};
 use seedstorm_base::rng::Seed;
 use seedstorm_base::time::Span;
 use seedstorm_kernel::sim::OperationCounts;
-use seedstorm_model::fault::coverage::FaultCoverage;
+use seedstorm_model::fault::coverage::{FaultCoverage, FaultLength};
 use seedstorm_model::orchestrator::{AssertionKind, Assertions};
 use seedstorm_model::process::PointCounts;
 
@@ -38,6 +38,9 @@ pub struct Tally {
     pub slowest: Option<Slowest>,
     /// Which faults were planned in all runs together, and which took effect.
     pub ledger: FaultCoverage,
+    /// The longest fault that took effect, if the runs are those of programs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub longest_fault: Option<FaultLength>,
     /// How often each fault point was reached and hit.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub points: BTreeMap<String, PointCounts>,
@@ -135,6 +138,7 @@ impl Tally {
         self.empty += u64::from(run.empty);
         self.merge_slowest(run.converged.map(|after| Slowest { after, seed: run.seed }));
         self.ledger.add(&run.ledger);
+        self.longest_fault = self.longest_fault.max(run.longest_fault);
         self.add_points(&run.points);
         run.evaluated.iter().for_each(|&(name, count)| add(&mut self.evaluated, name, count));
         run.unknown.iter().for_each(|&(name, count)| add(&mut self.unknown, name, count));
@@ -161,6 +165,7 @@ impl Tally {
         self.empty += other.empty;
         self.merge_slowest(other.slowest);
         self.ledger.add(&other.ledger);
+        self.longest_fault = self.longest_fault.max(other.longest_fault);
         self.add_points(&other.points);
         add_all(&mut self.evaluated, other.evaluated);
         add_all(&mut self.unknown, other.unknown);

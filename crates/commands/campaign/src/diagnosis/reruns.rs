@@ -11,6 +11,7 @@ use seedstorm_application::spec::PROTOCOL;
 use seedstorm_application::stored;
 use seedstorm_base::rng::{Seed, Seeds};
 use seedstorm_base::time::Time;
+use seedstorm_kernel::capture::SparedFile;
 use seedstorm_kernel::logs;
 use seedstorm_kernel::panics::catch_panic;
 use seedstorm_kernel::scenario::Scenario;
@@ -161,9 +162,6 @@ impl<'a> Reruns<'a> {
     }
 
     pub(super) fn check(&self, check: Check<'_>) -> Verdict {
-        if self.is_endless() || self.is_stopped() {
-            return Verdict::Unclear;
-        }
         let plan = match check {
             Check::Only(id) => self.with_faults(&|other| other == id),
             // A fault that the failed run never reached could cause the same failure in place of the removed one.
@@ -174,7 +172,20 @@ impl<'a> Reruns<'a> {
             }
             Check::OtherSeed(number) => self.without_faults(number),
         };
-        let options = RunOptions { stop: Some(self.stop), ..RunOptions::default() };
+        self.rerun(plan, None)
+    }
+
+    /// Repeats the failed run, but its power failures leave one file intact.
+    pub(super) fn sparing(&self, file: &SparedFile) -> Verdict {
+        self.rerun(self.run.plan.clone(), Some(file.clone()))
+    }
+
+    fn rerun(&self, plan: FaultPlan, spared: Option<SparedFile>) -> Verdict {
+        if self.is_endless() || self.is_stopped() {
+            return Verdict::Unclear;
+        }
+        let mut options = RunOptions { stop: Some(self.stop), ..RunOptions::default() };
+        options.inspection.settings.spared = spared;
         match logs::read_during(None, || catch_panic(|| self.run.runner.run(self.run.scenario, plan, options))) {
             Ok(Ok(result)) if !result.interrupted => self.verdict(&result.outcome),
             _ => Verdict::Unclear,

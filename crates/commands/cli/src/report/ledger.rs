@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::report::terminal::{Table, TextReport, TextStyle, count};
-use seedstorm_model::fault::coverage::FaultCounts;
+use crate::report::terminal::{Table, TextReport, TextStyle, count, short_duration};
+use seedstorm_model::fault::coverage::{FaultCounts, FaultLength};
 use seedstorm_model::process::PointCounts;
 
 /// Adds how many faults of each kind were planned, and what became of them.
@@ -33,4 +33,10 @@ pub(super) fn add_points(out: &mut TextReport, points: &BTreeMap<String, PointCo
     if !table.is_empty() {
         out.table("fault points", &table);
     }
+}
+
+/// The clause that ends a passing verdict. A timeout that is longer than every fault has not been tested.
+pub(crate) fn longest_fault(longest: Option<FaultLength>) -> String {
+    let clause = |it: FaultLength| format!("; the longest fault ({}) lasted {}", it.kind, short_duration(it.lasted));
+    longest.map(clause).unwrap_or_default()
 }

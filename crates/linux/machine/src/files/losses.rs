@@ -42,8 +42,8 @@ impl Comparison<'_> {
         trees.into_iter().find_map(|tree| tree.names_of(file).next()).filter(|path| !is_in(path, IN_MEMORY))
     }
 
-    /// The sync of a file or a directory, and whether it had begun.
-    fn sync_of(&self, path: &str, is_directory: bool) -> (String, bool) {
+    /// A change that a sync of this file or directory would have made durable.
+    fn unsynced(&self, survival: Survival, change: String, path: &str, is_directory: bool) -> UnsyncedChange {
         let file = self.before.seen.at(path);
         let is_it = |sync: &&Change| match sync {
             Change::Sync { file: Some(synced) } | Change::SyncData { file: synced, .. } => Some(*synced) == file,
@@ -51,7 +51,9 @@ impl Comparison<'_> {
             Change::Sync { file: None } => is_directory,
             _ => true,
         };
-        (format!("fsync of {}{path}", if is_directory { "the directory " } else { "" }), self.syncs.iter().any(is_it))
+        let sync = format!("fsync of {}{path}", if is_directory { "the directory " } else { "" });
+        let was_syncing = self.syncs.iter().any(is_it);
+        UnsyncedChange { survival, change, sync, path: path.to_owned(), was_syncing, is_decisive: false }
     }
 
     fn of_metadata(&self, change: &Change, survival: Survival) -> Option<UnsyncedChange> {
@@ -78,8 +80,8 @@ impl Comparison<'_> {
             Change::SetAttribute { file, name, .. } => setting(*file, &format!("attribute {name}"), "")?,
             _ => return None,
         };
-        let (sync, was_syncing) = self.sync_of(if is_name { folder_of(path) } else { path }, is_name);
-        (!is_in(path, IN_MEMORY)).then_some(UnsyncedChange { survival, change, sync, was_syncing })
+        let synced = if is_name { folder_of(path) } else { path };
+        (!is_in(path, IN_MEMORY)).then(|| self.unsynced(survival, change, synced, is_name))
     }
 
     /// `None` if the disk had these bytes anyway.
@@ -118,8 +120,7 @@ impl Comparison<'_> {
         let describe = |Writes { first, survival, calls, bytes, offset }| {
             let calls = if calls == 1 { "write".to_owned() } else { format!("{} writes", count(calls)) };
             let change = format!("{calls} of {} to {path} at offset {}", plural(bytes, "byte"), count(offset));
-            let (sync, was_syncing) = self.sync_of(path, false);
-            (first, UnsyncedChange { survival, change, sync, was_syncing })
+            (first, self.unsynced(survival, change, path, false))
         };
         self.writes_to(file, dirty).into_iter().map(describe).collect()
     }
@@ -132,7 +133,8 @@ impl Comparison<'_> {
             let pages = if offsets.len() == 1 { "a page".to_owned() } else { format!("{} pages", offsets.len()) };
             let (path, offset) = (self.path_of(file)?, count(offsets[0]));
             let change = format!("{pages} of {path} at offset {offset}, which no fsync writes after one has failed");
-            Some((0, UnsyncedChange { survival: Survival::Lost, change, sync: String::new(), was_syncing: false }))
+            let lost = self.unsynced(Survival::Lost, change, path, false);
+            Some((0, UnsyncedChange { sync: String::new(), was_syncing: false, ..lost }))
         };
         files.into_iter().filter_map(describe).collect()
     }
@@ -164,7 +166,8 @@ mod tests {
 
     fn described(files: &Files, pending: &[&Change], keeps: bool) -> Vec<String> {
         let changes = files.losses(pending, &mut |most| if keeps { most } else { 0 });
-        changes.iter().map(|it| format!("{}: {it}", it.survival)).collect()
+        let decisive = changes.into_iter().map(|it| UnsyncedChange { is_decisive: true, ..it });
+        decisive.map(|it| format!("{}: {it}", it.survival)).collect()
     }
 
     #[test]

@@ -27,11 +27,11 @@ pub(super) fn run_to_end(mut sim: Box<dyn AnySim>, options: RunOptions<'_>) -> R
         shared_until: _,
         inspection: Inspection { capture, visitor, settings },
     } = options;
-    let InspectionSettings { stop_at, export, core_file, details_from } = settings;
+    let InspectionSettings { stop_at, export, core_file, details_from, spared } = settings;
     let sim = &mut *sim;
     sim.observe((tracer, details_from), traffic, fates);
     let awaited_line = if let Some(StopPoint::Line(text)) = &stop_at { Some(text.clone()) } else { None };
-    let session = Session { capture, core_file, awaited_line };
+    let session = Session { capture, core_file, awaited_line, spared };
     let drive = || {
         let is_interrupted = match (observer, &stop_at) {
             (Some(watcher), _) => observe::run_observed(sim, until, stop, watcher),

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
-pub use crate::capture::Capture;
+pub use crate::capture::{Capture, SparedFile};
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::Seed;
 use seedstorm_base::time::Time;
@@ -37,6 +37,8 @@ pub struct InspectionSettings {
     /// Before the event with this number, trace records have only their time and their kind, which is much faster.
     /// Those of faults, crashes, boots and phases are always complete.
     pub details_from: u64,
+    /// A file that a power failure leaves intact. Unlike the other settings, this changes the run.
+    pub spared: Option<SparedFile>,
 }
 
 /// A place in a run whose time is not known beforehand.

@@ -266,12 +266,16 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         self.stop_node(node);
         self.advance_disk(node);
         let changes = crash.machine.map(|machine| self.describe_loss(node, machine));
+        let spared = crash.machine.and_then(|_| self.spared_file(node));
         let slot = &mut self.nodes.0[node.index()];
         slot.status = Status::Down;
         let mut kept = (0, 0);
         if let Some((unsynced, key)) = crash.machine {
             kept = apply_surviving_writes::<P>(slot, unsynced, key);
             slot.disk.lose_cache(unsynced == fault::Unsynced::Independent, &mut survivors(unsynced, key));
+        }
+        if let Some((before, path)) = spared {
+            slot.disk.restore(&before, &path);
         }
         if crash.wiped {
             slot.disk = P::Disk::default();

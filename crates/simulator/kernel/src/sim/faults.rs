@@ -242,6 +242,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             for target in std::mem::take(&mut self.faults.entries[entry as usize].nodes) {
                 self.end_on_node(entry, target, &kind);
             }
+            self.faults.entries[entry as usize].cut_at = Some(self.now);
             self.end_entry(entry, &kind);
         }
     }

@@ -19,7 +19,7 @@ use seedstorm_base::rng::Digest;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_history::operations::Answer;
 use seedstorm_model::failure::{FailureCause, in_current_words};
-use seedstorm_model::fault::coverage::FaultCoverage;
+use seedstorm_model::fault::coverage::{FaultCoverage, FaultLength};
 use seedstorm_model::fault::{DrawOverride, FaultPlan, MessageOverride};
 use seedstorm_model::orchestrator::{Assertions, ReportedTest};
 use seedstorm_model::process::{PointCounts, Process};
@@ -84,6 +84,9 @@ pub struct Outcome {
     pub unused_services: Vec<String>,
     /// How many faults of each kind were planned, and how many of them took effect.
     pub ledger: FaultCoverage,
+    /// In a run of programs, the longest fault that took effect.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub longest_fault: Option<FaultLength>,
     /// How often each fault point was reached and hit.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub points: BTreeMap<String, PointCounts>,
@@ -252,6 +255,7 @@ impl Outcome {
             obstacles: Vec::new(),
             unconnected: false,
             unused_services: Vec::new(),
+            longest_fault: None,
             ledger: FaultCoverage::default(),
             points: BTreeMap::new(),
             counters: Counters::default(),
@@ -481,6 +485,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         }
         if let Some(orchestrator) = self.orchestrator() {
             outcome.conclude(orchestrator.conclusion(), self.layout.nodes().collect());
+            outcome.longest_fault = self.faults.longest(self.end_of_safety());
         }
         if P::HAS_ANCHORS {
             outcome.unreached = self.unreached();

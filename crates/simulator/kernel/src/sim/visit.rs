@@ -24,6 +24,13 @@ fn pending<P: Process>(slot: &Slot<P>) -> Vec<&<P::Disk as Durable>::Write> {
     cold.unsynced.iter().map(|it| &it.write).chain(cold.cached.iter().map(|(_, write)| write)).collect()
 }
 
+/// The disk of a node once all that it has written is in the page cache. No pending sync has finished.
+fn with_pending<P: Process>(slot: &Slot<P>) -> P::Disk {
+    let mut disk = slot.disk.clone();
+    pending(slot).into_iter().filter(|write| !P::Disk::flushes(write)).for_each(|write| disk.apply(write.clone()));
+    disk
+}
+
 /// For example `lost: create /data/log; kept: rename /data/a to /data/b`.
 pub(super) fn summary_of(changes: &[UnsyncedChange]) -> String {
     const SHOWN: usize = 8;
@@ -45,6 +52,12 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         slot.disk.describe_loss(&pending(slot), &mut survivors(unsynced, key))
     }
 
+    /// The disk of a node before a power failure, and the path on it that is to be spared, if there is one.
+    pub(super) fn spared_file(&self, node: NodeId) -> Option<(P::Disk, String)> {
+        let path = P::Disk::HAS_PAGE_CACHE.then(|| capture::spared_path(node))??;
+        Some((with_pending(&self.nodes.0[node.index()]), path))
+    }
+
     /// Reports the files in a directory of a node, after a power failure if `kept` is given.
     pub(crate) fn export_files(&mut self, node: NodeId, directory: &str, kept: Option<(Unsynced, Seed)>) {
         if !P::Disk::HAS_PAGE_CACHE {
@@ -52,8 +65,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         }
         self.advance_disk(node);
         let (now, slot) = (self.now, &mut self.nodes.0[node.index()]);
-        let mut disk = slot.disk.clone();
-        pending(slot).into_iter().filter(|write| !P::Disk::flushes(write)).for_each(|write| disk.apply(write.clone()));
+        let mut disk = with_pending(slot);
         if let Some((unsynced, seed)) = kept {
             disk.lose_cache(true, &mut survivors(unsynced, RngKey::new(seed)));
         }

@@ -1,6 +1,7 @@
 //! Fault coverage: how many faults were planned, and how many of them took effect. If a campaign finds no bugs, this
 //! shows what it has tested.
 
+use seedstorm_base::time::Span;
 use serde::{Deserialize, Serialize};
 
 use super::FaultKind;
@@ -22,6 +23,15 @@ pub struct FaultCounts {
     pub suppressed: u64,
     /// Entries that took effect while a client was waiting for an answer.
     pub overlapped: u64,
+}
+
+/// How long a fault has lasted. The longer one is the greater.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct FaultLength {
+    /// The time from its start to its end.
+    pub lasted: Span,
+    /// Its kind.
+    pub kind: FaultKind,
 }
 
 /// The counts for each kind, in the order of [`FaultKind::ALL`]. Those after `upgrade` are added when they are used.

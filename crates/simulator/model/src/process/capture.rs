@@ -180,18 +180,23 @@ pub struct UnsyncedChange {
     pub change: String,
     /// The sync that would have made it durable, such as `fsync of the directory /data`. It is empty if none would.
     pub sync: String,
+    /// The file or the directory of that sync.
+    pub path: String,
     /// Whether a program was waiting for that sync.
     pub was_syncing: bool,
+    /// Whether the failed run is known to pass if the power failure spares that file or directory.
+    pub is_decisive: bool,
 }
 
 impl fmt::Display for UnsyncedChange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { survival, change, sync, was_syncing } = self;
+        let Self { survival, change, sync, was_syncing, is_decisive, .. } = self;
         match survival {
             _ if sync.is_empty() => f.write_str(change),
             Survival::Kept => f.write_str(change),
             _ if *was_syncing => write!(f, "{change} (the {sync} had not finished)"),
-            _ => write!(f, "{change} (an {sync} would have saved it)"),
+            _ if *is_decisive => write!(f, "{change} (an {sync} would have saved it)"),
+            _ => f.write_str(change),
         }
     }
 }

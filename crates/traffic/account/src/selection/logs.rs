@@ -15,6 +15,8 @@ const DYING: Span = Span::ms(20);
 const MUCH_LATER: Span = Span::secs(60);
 /// How many of the innermost frames of a logged stack are quoted.
 const INNER_FRAMES: usize = 2;
+/// How many of the errors during a test are quoted.
+const QUOTED_ERRORS: usize = 3;
 /// Parts of the frames of runtimes and their libraries.
 #[rustfmt::skip]
 const RUNTIMES: [&str; 12] = [
@@ -49,6 +51,12 @@ pub(super) fn is_message(entry: &Entry) -> bool {
         && !is_go_frame
         && text.contains(char::is_alphanumeric)
         && !HEADINGS.iter().any(|it| text.starts_with(it))
+}
+
+/// Whether a log line is the message of an error. Structured logs and nginx write its level in lower case.
+fn reports_error(entry: &Entry) -> bool {
+    let levels = ["[error]", "level=error", "\"error\"", "[ERR]", "CRITICAL"];
+    is_message(entry) && (entry.is_bad || levels.iter().any(|level| entry.text.contains(level)))
 }
 
 /// Whether an entry is a line of a stack that names a line of the program's own source.
@@ -184,6 +192,28 @@ impl Selection<'_> {
             frames.drain(INNER_FRAMES..frames.len() - 1);
         }
         [first].into_iter().chain(last).chain(frames).collect()
+    }
+
+    /// Quotes the errors that services have logged during the failed test, unless a passing run has them too. Of many,
+    /// it takes the first, which is often the root, and the last ones, which are closest to the failure.
+    pub(super) fn quote_errors_during_test(&mut self) {
+        let Some(test) = self.of.test else { return };
+        let during = test.began..=test.ended.unwrap_or(self.of.end) + DYING;
+        let mut seen = Table::new();
+        let is_quoted = |&index: &usize| {
+            let entry = &self.of.run.entries[index];
+            entry.kind == Kind::Log
+                && during.contains(&entry.at)
+                && reports_error(entry)
+                && !self.of.run.is_of_test(index)
+                && (self.of.passing.is_none() || self.is_new(index))
+                && seen.insert(pattern(&entry.text), index).is_none()
+        };
+        let mut errors: Vec<usize> = (0..self.of.run.entries.len()).filter(is_quoted).collect();
+        if errors.len() > QUOTED_ERRORS {
+            errors.drain(1..=errors.len() - QUOTED_ERRORS);
+        }
+        self.logged = errors;
     }
 
     pub(super) fn add_logs(&mut self) {

@@ -5,6 +5,7 @@ use std::slice::from_ref;
 use super::entry::Kind;
 use super::findings::{add_findings, add_remarks};
 use super::{calls, caveats, entries, explored, failed_tests, suite};
+use crate::report::ledger::longest_fault;
 use crate::report::terminal::{Table, TextReport, TextStyle, clipped, count, plural, short_duration, unknown_note};
 use crate::report::{TextFormat, assertions, ledger};
 use seedstorm_application::large_suite::Extent;
@@ -373,7 +374,8 @@ pub(super) fn scenario_verdict(scenario: &ScenarioResults) -> (TextStyle, String
     };
     let has_passed = scenario.verdict() == CampaignVerdict::Holds;
     let skips = if has_passed { failed_tests::skip_summary(scenario) } else { String::new() };
-    caveats::with_undecided((style, line + &calls::other_findings(scenario) + &skips), from_ref(scenario))
+    let longest = longest_fault(tally.longest_fault.filter(|_| has_passed && tally.suite.is_none()));
+    caveats::with_undecided((style, line + &longest + &calls::other_findings(scenario) + &skips), from_ref(scenario))
 }
 
 /// What the findings of a suite are, in the words of its verdict.

@@ -157,19 +157,22 @@ impl Telling<'_> {
         format!("{}: {}", who(entry, self.names), clipped(&self.extent.text(entry), self.extent.characters * 2 / 3))
     }
 
-    /// What the caller of a broken call has logged, in one line for each error and frame.
+    /// The quoted log, in one line for each error and frame. A service is named before the first of its lines.
     fn logged(&self) -> Option<String> {
+        let mut service = None;
         let line = |(place, &index): (usize, &usize)| {
             let (entry, text) = (self.entry(index), self.extent.text(self.entry(index)));
             // A frame ends with its file and its line. Only the first error gets more than one line of a terminal.
-            match text.char_indices().nth_back(self.extent.characters * 2 / 3) {
+            let text = match text.char_indices().nth_back(self.extent.characters * 2 / 3) {
                 _ if place == 0 => clipped(&text, 2 * self.extent.characters),
                 Some((end, _)) if entry.text.starts_with([' ', '\t']) => format!("...{}", &text[end..]),
                 _ => clipped(&text, self.extent.characters * 2 / 3),
-            }
+            };
+            let is_named = service.replace(entry.node) == Some(entry.node);
+            if is_named { text } else { format!("{}: {text}", who(entry, self.names)) }
         };
         let lines: Vec<String> = self.story.logged.iter().enumerate().map(line).collect();
-        Some(format!("{}: {}", who(self.entry(*self.story.logged.first()?), self.names), lines.join("\n")))
+        (!lines.is_empty()).then(|| lines.join("\n"))
     }
 
     fn cause(&self) -> String {
@@ -212,8 +215,9 @@ impl Telling<'_> {
             let on = if is_ambiguous { format!("{}: ", self.names.of(*node)) } else { String::new() };
             // If there are many, those that were kept matter least.
             let is_shown = |change: &&UnsyncedChange| changes.len() <= most || change.survival != Survival::Kept;
-            let with = |is_scratch| changes.iter().filter(move |it| is_of_scratch_files(it) == is_scratch);
-            let shown: Vec<&UnsyncedChange> = with(false).chain(with(true)).filter(is_shown).take(most).collect();
+            let mut shown: Vec<&UnsyncedChange> = changes.iter().filter(is_shown).collect();
+            shown.sort_by_key(|change| (!change.is_decisive, is_of_scratch_files(change)));
+            shown.truncate(most);
             for change in &shown {
                 let list = if change.survival == Survival::Kept { &mut *harmless } else { &mut *rows };
                 let text = format!("{on}{change}");

@@ -5,6 +5,7 @@ use serde::Serialize;
 
 use super::explanation;
 use super::first_screen::{self, LONGEST_VALUE};
+use crate::report::ledger::longest_fault;
 use crate::report::phrases;
 use crate::report::terminal::{TextFormat, TextReport, TextStyle, plural, without_colours, without_middle};
 use seedstorm_base::ids::NodeNames;
@@ -297,7 +298,7 @@ fn passing_headline(absences: &[String], outcome: &Outcome) -> (TextStyle, Strin
         Liveness::Excused => "; liveness was not checked: too few healthy nodes left for a quorum",
         _ => "; liveness was not checked",
     };
-    (TextStyle::Good, format!("HOLDS: {held}{then}"))
+    (TextStyle::Good, format!("HOLDS: {held}{then}{}", longest_fault(outcome.longest_fault)))
 }
 
 /// Maximum number of nodes that are listed one by one.

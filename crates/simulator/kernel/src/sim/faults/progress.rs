@@ -7,7 +7,7 @@ use super::cuts_of;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::Time;
-use seedstorm_model::fault::coverage::FaultCoverage;
+use seedstorm_model::fault::coverage::{FaultCoverage, FaultLength};
 use seedstorm_model::fault::links::Cut;
 use seedstorm_model::fault::{FaultEntry, FaultKind, FaultPlan};
 
@@ -49,6 +49,8 @@ pub(in crate::sim) struct EntryState {
     pub(super) is_awaited: bool,
     /// When it begins, once its anchor or trigger was reached.
     pub(super) due_at: Option<Time>,
+    /// When the orchestrator has ended it before its time.
+    pub(super) cut_at: Option<Time>,
 }
 
 impl EntryState {
@@ -63,6 +65,7 @@ impl EntryState {
             is_switched_on: false,
             is_awaited: super::triggers::is_awaited(entry),
             due_at: None,
+            cut_at: None,
         }
     }
 }
@@ -170,6 +173,24 @@ impl Faults {
             all.extend(on_nodes.or(on_links).map(|ends| (entry, ends)));
         }
         all
+    }
+
+    /// The longest of the faults that have taken effect, if all have ended by `end`.
+    pub(in crate::sim) fn longest(&self, end: Time) -> Option<FaultLength> {
+        use FaultKind::{Clog, Crash, DiskStall, Drift, Jitter, Kill, Partition, Pause, Power};
+        let length = |state: &EntryState| {
+            let entry = &self.resolved[state.resolved? as usize];
+            let (kind, most) = (entry.kind.kind(), state.cut_at.unwrap_or(end).since(entry.at?));
+            let lasted = match (kind, entry.lasts) {
+                // These describe a machine, and interrupt nothing.
+                (Jitter | Drift, _) => return None,
+                (_, Some(lasts)) => lasts.min(most),
+                (Partition | Clog | Pause | Kill | Crash | Power | DiskStall, None) => most,
+                (_, None) => return None,
+            };
+            Some(FaultLength { lasted, kind })
+        };
+        self.entries.iter().filter(|state| state.took_effect).filter_map(length).max()
     }
 
     /// Whether an entry of this sequence has begun, and its length has not passed.
