@@ -283,8 +283,8 @@ fn a_sweep_over_loss_says_that_tcp_has_no_congestion_control() {
         r#"{"seedstorm": 1, "scenario": "compose.yaml", "vary": [], "charts": [{"name": "a", "figure": "requests"}]}"#,
     );
     let sweep =
-        |more: &str| expect(&lab, 0, &format!("sweep sweep.json --seeds 1 --out out --vary api.loss=0%,5% {more}"));
-    let (text, document) = (sweep("").unwrapped(), sweep("--json").json());
+        |more: &str| expect(&lab, 0, &format!("sweep sweep.json --seeds 1 --out out --vary api.loss=0%,5%{more}"));
+    let (text, document) = (sweep("").unwrapped(), sweep(" --json").json());
     let files = ["out/index.html", "out/a.svg"].map(|name| std::fs::read_to_string(lab.path(name)).unwrap());
     for report in [text, document["notes"].to_string()].iter().chain(&files) {
         assert_has(report, &["TCP has no congestion control"]);

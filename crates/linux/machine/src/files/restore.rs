@@ -28,13 +28,15 @@ impl Files {
     /// A file gets the name and the content that it had `before`. A directory gets its entries, but their files have
     /// only what was durable.
     pub(super) fn restore_path(&mut self, before: &Self, path: &str) {
-        let Some(file) = before.seen.at(path) else { return };
-        let disk = &mut self.durable;
-        if !disk.at(folder_of(path)).is_some_and(|parent| disk.is_folder(parent)) {
+        let (disk, parent) = (&mut self.durable, folder_of(path));
+        // An installed directory, such as `/var/lib`, is in neither tree.
+        if before.seen.at(parent).is_some() && disk.at(parent).is_none() {
             return;
         }
-        disk.copy_file(&before.seen, file);
-        disk.names.insert(path.to_owned(), file);
+        if let Some(file) = before.seen.at(path) {
+            disk.copy_file(&before.seen, file);
+            disk.names.insert(path.to_owned(), file);
+        }
         for gone in disk.paths_in(path).iter().filter(|it| before.seen.at(it).is_none()) {
             disk.names.take_below(gone);
             disk.names.remove(gone);
