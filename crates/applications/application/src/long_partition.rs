@@ -1,8 +1,8 @@
 //! Gives some seeds a partition that outlasts the timeouts of failure detectors and leases.
 //!
-//! The other faults of a preset last at most two seconds, so that a test which runs meanwhile can pass. If all tests run
-//! after the faults, a long outage cannot disturb them. It begins when the usual fault period ends, and is followed by
-//! as much time to recover. It is an entry of the scenario's timeline, so reproducers and shrinking need nothing else.
+//! The other faults of a preset last at most two seconds, so that a test which runs meanwhile can pass. If all tests
+//! run after the faults, a long outage cannot disturb them. It begins when the usual fault period ends, and is followed
+//! by as much time to recover. It is an entry of the timeline, so reproducers and shrinking need nothing else.
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::{RandomSource, RngKey, Seed};

@@ -111,8 +111,8 @@ pub trait Durable: Default + Payload {
         Vec::new()
     }
 
-    /// Undoes what a power failure has done to one file, or to the entries of one directory. `before` is this disk as it
-    /// was just before.
+    /// Undoes what a power failure has done to one file, or to the entries of one directory. `before` is this disk as
+    /// it was just before.
     fn restore(&mut self, _before: &Self, _path: &str) {}
 
     /// Passes on the files in a directory, if this is a file system.
