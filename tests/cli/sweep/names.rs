@@ -43,6 +43,23 @@ fn two_given_settings_that_contradict_each_other_are_both_named() {
 }
 
 #[test]
+fn guessed_names_lead_to_the_right_ones() {
+    for (command, hint) in [
+        ("sweep heartbeats --vary duration=1s,2s", "did you mean run_for?"),
+        ("sweep multi-paxos --vary nodes=3,5 --metric uptime", "did you mean served_time_share?"),
+        ("sweep raft --vary nodes=3,5 --metric p99", "did you mean latency.p99?"),
+        ("run paxos --set quorum=2", "there is --bug half-quorum; the protocol has params.backoff"),
+        ("gate raft --bug double-vote", "--bug vote-amnesia (a node does not write its vote"),
+        ("gate raft --faults crash,partition", "gate raft --set crashes=10 --set partitions=10`"),
+        ("compare raft paxos", "sweep raft paxos`"),
+        ("explore two-phase-commit --set nodes=2", "with --set nodes=2: at least one coordinator"),
+    ] {
+        let said = Sandbox::new().run(&command.split(' ').collect::<Vec<_>>());
+        assert!(said.code == 2 && said.err.contains(hint), "{command}: {}", said.err);
+    }
+}
+
+#[test]
 fn another_metric_is_drawn_from_the_stored_results() {
     let lab = Sandbox::new();
     let args = "raft --vary loss=0%,20% --seeds 3";

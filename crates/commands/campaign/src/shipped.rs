@@ -11,6 +11,7 @@ use std::sync::OnceLock;
 use crate::formats;
 use seedstorm_base::suggest::closest_name;
 use seedstorm_kernel::scenario::{Document, ScenarioError};
+pub use topics::common_words;
 use topics::{Entry, Kind};
 
 /// Texts by their paths, such as `scenarios/raft/default.json` and `guide/tutorials/ci.md`.
@@ -54,8 +55,11 @@ pub fn pages() -> impl Iterator<Item = (&'static str, &'static str)> {
 #[must_use]
 pub fn protocol_name(word: &str) -> &str {
     match word {
-        "2pc" => "two_phase",
-        "3pc" => "three_phase",
+        "2pc" | "2PC" | "two-phase" | "two-phase-commit" | "two_phase_commit" => "two_phase",
+        "3pc" | "3PC" | "three-phase" | "three-phase-commit" | "three_phase_commit" => "three_phase",
+        "heartbeats" => "heartbeat",
+        "multi-paxos" | "multipaxos" => "multi_paxos",
+        "primary-backup" => "primary_backup",
         other => other,
     }
 }

@@ -3,6 +3,7 @@
 
 mod alternatives;
 mod conflicts;
+mod known_paths;
 mod node_settings;
 mod short_names;
 #[cfg(test)]
@@ -14,16 +15,14 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 pub(crate) use conflicts::{give_way, given_times};
+pub(crate) use known_paths::{KnownPaths, OTHER_NAMES};
 use node_settings::{inherit, own_setting};
 use seedstorm_application::spec::PROTOCOL;
-use seedstorm_base::suggest::closest_name;
 use seedstorm_base::time::Span;
-use seedstorm_campaign::runner::Runner;
 use seedstorm_campaign::shipped;
 pub(crate) use seedstorm_kernel::scenario::fault_defaults::{NEVER, is_never, random_faults};
 pub(crate) use seedstorm_kernel::scenario::plain_faults::{PlainFault, REPAIR, REPAIR_PATH, lossy_links};
 pub(crate) use seedstorm_kernel::scenario::setting::text_of;
-use seedstorm_kernel::scenario::setting::{get, without_indices};
 use seedstorm_kernel::scenario::{fault_defaults, plain_faults};
 use seedstorm_model::fault::Target;
 pub(crate) use short_names::{INTERVAL, SHORT_NAMES, TIMEOUT};
@@ -163,49 +162,4 @@ pub(crate) fn too_rare(scenario: &Value, name: &str, value: &Value) -> Option<St
          run_for={interval}",
         text_of(value)
     ))
-}
-
-/// The paths of all settings, according to the published schema.
-pub(crate) struct KnownPaths(Option<BTreeSet<String>>);
-
-impl KnownPaths {
-    #[cfg(feature = "schema")]
-    pub(crate) fn of(runners: &[&dyn Runner]) -> Self {
-        let protocols: Vec<_> = runners.iter().map(|runner| runner.schema()).collect();
-        Self(Some(seedstorm_kernel::scenario::setting::all_paths(&seedstorm_kernel::scenario::schema(&protocols))))
-    }
-
-    /// A program without the schema finds unknown settings when it checks the changed scenario.
-    #[cfg(not(feature = "schema"))]
-    pub(crate) fn of(_runners: &[&dyn Runner]) -> Self {
-        Self(None)
-    }
-
-    /// Checks that this scenario can have a setting of this name.
-    ///
-    /// # Errors
-    /// It cannot. The message names the nearest settings.
-    pub(crate) fn check(&self, scenario: &Value, name: &str) -> Result<(), String> {
-        let shared = own_setting(name).map(|(_, setting)| format!("params.{setting}"));
-        let path = shared.as_deref().unwrap_or(name);
-        let is_stated = get(scenario, path).is_some() || get(scenario, name).is_some();
-        let has_own_name = PlainFault::named(name).is_some() || SHORT_NAMES.contains(&name);
-        let Some(known) = self.0.as_ref().filter(|_| !is_stated && !has_own_name) else { return Ok(()) };
-        if known.contains(&without_indices(path)) {
-            return Ok(());
-        }
-        let mut near: Vec<&str> = PlainFault::meant_by(name).map(PlainFault::name).into_iter().collect();
-        near.extend(closest_name(name, SHORT_NAMES));
-        let mut with_section: Vec<&str> = known.iter().map(String::as_str).collect();
-        with_section.retain(|known| known.strip_suffix(path).is_some_and(|section| section.ends_with('.')));
-        near.extend(with_section.into_iter().min_by_key(|known| known.matches('.').count()));
-        if near.is_empty() {
-            near.extend(closest_name(path, known.iter().map(String::as_str)));
-        }
-        let near = if near.is_empty() { String::new() } else { format!("; did you mean {}?", near.join(" or ")) };
-        Err(format!(
-            "scenarios have no such setting{near} (the faults are crashes, partitions, loss and delay, and the times are \
-             interval, timeout and repair; `schema` shows all settings)"
-        ))
-    }
 }

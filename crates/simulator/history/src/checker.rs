@@ -171,6 +171,8 @@ impl FromStr for HistoryModel {
         if let Some(found) = [Self::Lists, Self::Registers].into_iter().find(|model| model.to_string() == text) {
             return Ok(found);
         }
+        // Knossos calls a register with compare-and-set so.
+        let text = if text == "cas-register" { "register" } else { text };
         let kind = ObjectModel::ALL.iter().find(|(name, _)| *name == text).map(|&(_, kind)| Self::Objects(kind));
         let workload = Workload::ALL.iter().find(|(name, _)| *name == text).map(|&(_, known)| Self::Workload(known));
         let names = || Self::all().map(|(name, _)| name);

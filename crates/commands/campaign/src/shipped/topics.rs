@@ -47,6 +47,15 @@ pub(super) fn search(topic: &str, entries: &[Entry]) -> Option<String> {
     Some(kinds.into_iter().filter_map(list).collect::<Vec<_>>().join("; "))
 }
 
+/// Returns how many words of a topic a text has, in any form. A word also matches its longer forms, as `sync` matches
+/// `fsync`.
+#[must_use]
+pub fn common_words(topic: &str, text: &str) -> usize {
+    let known = stems(text);
+    let is_known = |word: &&String| known.iter().any(|it| *word == it || it.len() > 3 && word.contains(it.as_str()));
+    stems(topic).iter().filter(is_known).count()
+}
+
 /// The words of a text without their endings, so that `elections` matches `elected`. Very short words are left out.
 fn stems(text: &str) -> Vec<String> {
     let stem = |word: &str| {

@@ -28,7 +28,7 @@ const OTHER_NAMES: &[(&str, &[&str])] = &[
     ("gate", &["check", "fuzz", "campaign", "ci", "verify"]),
     ("replay", &["reproduce", "repro", "debug"]),
     ("shrink", &["minimize", "minimise", "reduce"]),
-    ("sweep", &["plot", "chart", "bench"]),
+    ("sweep", &["plot", "chart", "bench", "compare"]),
     ("history", &["analyze", "analyse"]),
     ("list", &["ls", "scenarios", "protocols"]),
     ("new", &["create", "generate"]),
@@ -50,9 +50,18 @@ pub(super) fn with_right_command(mut error: clap::Error, words: &[OsString], run
     let question = |meant: String| format!("did you mean `{}`?", command(&meant));
     let tip = match error.kind() {
         ErrorKind::InvalidSubcommand => {
-            Some(meant(word).map_or_else(|| format!("`{}` lists the commands", command("--help")), question))
+            let rest: String = words[2..].iter().map(|word| format!(" {}", quote(&word.to_string_lossy()))).collect();
+            Some(
+                meant(word)
+                    .map(|meant| meant + &rest)
+                    .map_or_else(|| format!("`{}` lists the commands", command("--help")), question),
+            )
         }
         ErrorKind::UnknownArgument => guessed_options::meant(words, runners).map(question),
+        // Another command is no remedy for a wrong value.
+        ErrorKind::InvalidValue | ErrorKind::ValueValidation => {
+            guessed_options::meant(words, runners).filter(|meant| meant.starts_with(word)).map(question)
+        }
         _ => None,
     };
     if let Some(tip) = tip {

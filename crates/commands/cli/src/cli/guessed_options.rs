@@ -9,7 +9,7 @@ use std::path::Path;
 use serde_json::Value;
 
 use crate::report::files::REPRODUCER_SUFFIX;
-use crate::settings::{KnownPaths, PlainFault};
+use crate::settings::{self, KnownPaths, PlainFault};
 use crate::terminal::shell::quote;
 use seedstorm_campaign::runner::Runner;
 use seedstorm_campaign::shipped;
@@ -17,16 +17,19 @@ use seedstorm_campaign::shipped;
 /// The commands that take a scenario and `--set`, in the order in which they are tried.
 const COMMANDS: [&str; 4] = ["run", "gate", "sweep", "replay"];
 
-/// What other tools call our options and settings.
+/// What other tools call our options.
 const OTHER_NAMES: &[(&str, &[&str])] = &[
     ("seeds", &["runs", "iterations", "trials", "count"]),
     ("jobs", &["threads", "parallel", "cores"]),
     ("bug", &["bugs", "inject"]),
     ("for", &["time", "time_limit", "timeout"]),
-    ("run_for", &["duration", "for", "time", "time_limit"]),
-    ("nodes", &["replicas", "servers", "node_count", "cluster_size"]),
-    ("loss", &["drop", "drop_rate"]),
 ];
+
+/// Options that choose kinds of fault in other tools, as in `--nemesis partition`.
+const FAULT_OPTIONS: [&str; 3] = ["nemesis", "fault", "faults"];
+
+/// Options that choose what other tools check. seedstorm checks all invariants of a protocol.
+const CHECK_OPTIONS: [&str; 6] = ["check", "checker", "invariant", "invariants", "property", "consistency"];
 
 /// The sections in which a setting is looked for by its last name.
 const SECTIONS: [&str; 5] = ["", "workload.", "params.", "network.", "disk."];
@@ -59,10 +62,19 @@ pub(super) fn meant(words: &[OsString], runners: &[&dyn Runner]) -> Option<Strin
 /// The words for this command, or `None` if it has no equivalent of some option.
 fn correct(command: &clap::Command, words: &[&str], settings: &KnownPaths) -> Option<Vec<String>> {
     let mut corrected = vec![command.get_name().to_owned()];
+    let is_built_in = words.iter().any(|word| shipped::protocol(Path::new(word)).is_some());
     let mut words = words.iter().copied().peekable();
     while let Some(word) = words.next_if(|word| *word != "--") {
         let (flag, attached) = word.split_once('=').map_or((word, None), |(flag, value)| (flag, Some(value)));
-        match flag.strip_prefix("--").filter(|name| !has_option(command, name)) {
+        let range = attached.or(words.peek().copied()).filter(|_| ["--seed", "--seeds"].contains(&flag));
+        if let Some(options) = range.and_then(seed_range) {
+            words.next_if(|_| attached.is_none());
+            corrected.extend(options);
+            continue;
+        }
+        // The presets of `--faults` are only for applications.
+        let is_known = |name: &&str| has_option(command, name) && (*name != "faults" || !is_built_in);
+        match flag.strip_prefix("--").filter(|name| !is_known(name)) {
             Some(name) => {
                 let value = attached.or_else(|| words.next_if(|word| !word.starts_with("--")));
                 corrected.extend(equivalent(command, &name.replace('-', "_"), value, settings)?);
@@ -90,13 +102,24 @@ fn equivalent(command: &clap::Command, word: &str, value: Option<&str>, settings
     if ["protocol", "protocols", "scenario"].contains(&word) {
         return Some(value?.split(',').map(str::to_owned).collect());
     }
-    let other = OTHER_NAMES.iter().filter(|(_, others)| others.contains(&word)).map(|(name, _)| *name);
+    if FAULT_OPTIONS.contains(&word) {
+        let each = value?.split(',').map(|fault| equivalent(command, fault, None, settings));
+        return each.collect::<Option<Vec<_>>>().map(|all| all.concat());
+    }
+    if CHECK_OPTIONS.contains(&word) {
+        return Some(Vec::new());
+    }
+    let other = OTHER_NAMES
+        .iter()
+        .chain(settings::OTHER_NAMES)
+        .filter(|(_, others)| others.contains(&word))
+        .map(|(name, _)| *name);
     let names: Vec<&str> = other.chain([word]).collect();
     if let Some(option) = names.iter().find(|name| has_option(command, name)) {
-        return Some(vec![format!("--{option}"), value?.to_owned()]);
+        return Some(vec![format!("--{option}"), with_unit(option, value?)]);
     }
     let setting = names.iter().find_map(|name| setting(name, settings))?;
-    let value = value.unwrap_or_else(|| PlainFault::named(&setting).map_or("VALUE", example));
+    let value = with_unit(&setting, value.unwrap_or_else(|| example(&setting)));
     let has_several = !value.starts_with(['[', '{']) && (value.contains("..") || value.contains(','));
     Some(vec![if has_several { "--vary" } else { "--set" }.to_owned(), format!("{setting}={value}")])
 }
@@ -111,12 +134,27 @@ fn setting(word: &str, settings: &KnownPaths) -> Option<String> {
     path.or_else(|| PlainFault::ALL.map(PlainFault::name).into_iter().find(is_fault).map(str::to_owned))
 }
 
-fn example(fault: PlainFault) -> &'static str {
-    match fault {
-        PlainFault::Crashes | PlainFault::Partitions => "10",
-        PlainFault::Loss => "5%",
-        PlainFault::Delay => "20ms",
+fn example(setting: &str) -> &'static str {
+    match PlainFault::named(setting) {
+        Some(PlainFault::Crashes | PlainFault::Partitions) => "10",
+        Some(PlainFault::Loss) => "5%",
+        Some(PlainFault::Delay) => "20ms",
+        None if setting.ends_with(".every") => "2s",
+        None => "VALUE",
     }
+}
+
+/// Jepsen counts its time limit in seconds.
+fn with_unit(name: &str, value: &str) -> String {
+    let is_seconds = ["for", "run_for"].contains(&name) && value.parse::<u64>().is_ok();
+    if is_seconds { format!("{value}s") } else { value.to_owned() }
+}
+
+/// The options for a range of seeds, such as `100..150`.
+fn seed_range(range: &str) -> Option<[String; 4]> {
+    let (from, to) = range.split_once("..").or_else(|| range.split_once('-'))?;
+    let (from, to): (u64, u64) = (from.parse().ok()?, to.parse().ok()?);
+    Some(["--from".to_owned(), from.to_string(), "--seeds".to_owned(), to.checked_sub(from)?.to_string()])
 }
 
 #[cfg(all(test, feature = "schema"))]
@@ -142,6 +180,11 @@ mod tests {
             ("sweep x --nodes 3,5 --delay 1ms", "sweep x --vary nodes=3,5 --set delay=1ms"),
             ("replay x --seed 1 --nodes 5", "replay x --seed 1 --set nodes=5"),
             ("run x 95", "run x --seed 95"),
+            (
+                "run x --nemesis partition,pause --time-limit 20",
+                "run x --set partitions=10 --set faults.pause.every=2s --set run_for=20s",
+            ),
+            ("gate x --seeds 100..150 --check agreement", "gate x --from 100 --seeds 50"),
             ("replay x --nodes 5", "run x --set nodes=5"),
         ] {
             assert_eq!(meant_by(typed).as_deref(), Some(right), "{typed}");

@@ -10,6 +10,7 @@ use crate::options::bug_hunts::check_bug;
 use crate::options::failure_args::FailureArgs;
 use crate::options::model_run::ModelRun;
 use crate::options::scenario_files::{check_is_scenario, load_or_read};
+use crate::options::set_args::SetArgs;
 use crate::pipeline::campaign::{Ended, all_cores};
 use crate::report::campaign::{explored, text};
 use crate::terminal::console::Console;
@@ -36,6 +37,8 @@ pub(crate) struct Args {
     /// Inject this bug, as the scenario field "bug" does (see `list bugs`)
     #[arg(long, value_name = "NAME")]
     bug: Option<String>,
+    #[command(flatten)]
+    settings: SetArgs,
     /// Use only this search strategy [default: all of them, one after another]
     #[arg(long, value_name = "HOW")]
     search: Option<SearchArg>,
@@ -97,8 +100,9 @@ fn model_path(path: &Path) -> Result<&Path, CliError> {
 }
 
 pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
-    let document = load_or_read(model_path(&args.scenario)?, &[])?;
+    let mut document = load_or_read(model_path(&args.scenario)?, &[])?;
     check_is_scenario(&document)?;
+    args.settings.apply(&mut document, runners)?.iter().for_each(|note| console.print_note(note));
     let mut job = Job::new(runners, document)?;
     if let Some(bug) = &args.bug {
         check_bug(bug, job.runner, &job.document)?;

@@ -41,7 +41,6 @@ use seedstorm_compose as compose;
 use seedstorm_explore as explore;
 
 use seedstorm_base::rng::Seed;
-use seedstorm_base::suggest::unknown_name;
 use seedstorm_kernel::runner::absent_engine;
 use seedstorm_kernel::scenario::{Document, ScenarioError};
 
@@ -214,9 +213,10 @@ impl Args {
             Some(bug) if !bugs().any(|known| known == bug) && !self.defines(bug) => {
                 let protocols: BTreeSet<String> =
                     self.documents().filter_map(|it| it.protocol().map(str::to_owned)).collect();
-                let meant = runners.iter().filter(|runner| protocols.is_empty() || protocols.contains(runner.name()));
-                let known: BTreeSet<&str> = meant.flat_map(|runner| runner.bugs()).map(|bug| bug.name).collect();
-                Err(CliError::input(unknown_name(&format!("--bug: unknown bug {bug:?}"), bug, known)))
+                let mut meant = runners.to_vec();
+                meant.retain(|runner| protocols.is_empty() || protocols.contains(runner.name()));
+                let known: BTreeSet<&str> = meant.iter().flat_map(|runner| runner.bugs()).map(|bug| bug.name).collect();
+                Err(bug_hunts::unknown_bug(&format!("--bug: unknown bug {bug:?}"), bug, Vec::from_iter(known), &meant))
             }
             _ => Ok(()),
         }

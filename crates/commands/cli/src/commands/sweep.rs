@@ -39,7 +39,8 @@ use seedstorm_campaign::runner::Runner;
 /// Run a parameter sweep: measure a grid of settings with many seeds, and plot the results
 ///
 /// The name of a protocol, such as raft, stands for a calm cluster under load. Several names, as in `sweep raft paxos
-/// 2pc`, compare these protocols. Without --vary, the sweep varies crashes, partitions, message loss and delays in turn.
+/// 2pc`, compare these protocols. Without --vary, the sweep varies crashes, partitions, message loss and delays in
+/// turn.
 ///
 /// Each combination of settings is a cell of the grid. seedstorm writes cells.json, cells.csv, the charts as SVG and
 /// PNG, and an HTML report, index.html. To resume a sweep that was interrupted or killed, run the same command again.
@@ -58,8 +59,9 @@ pub(crate) struct Args {
     /// What to vary, and its values; can be repeated. The faults are crashes=0..30 and partitions=0..30 (per minute),
     /// loss=0%..30% and delay=0ms,20ms,200ms. The times are interval=50ms..500ms (between heartbeats),
     /// timeout=100ms..1s and repair=1s,5s (after a crash). Other settings are written as nodes=3,5,7,
-    /// protocol=raft,2pc, disk.sync=1ms..5ms/1ms or run_for=1s..64s*2. An application also has its variables, such as RETRIES=0..3, and conditions of a service or a
-    /// link, such as db.latency=0ms,50ms or api:db.loss=0%,5%: latency, loss, outage, kill_every and errors
+    /// protocol=raft,2pc, disk.sync=1ms..5ms/1ms or run_for=1s..64s*2. An application also has its variables, such as
+    /// RETRIES=0..3, and conditions of a service or a link, such as db.latency=0ms,50ms or api:db.loss=0%,5%: latency,
+    /// loss, outage, kill_every and errors
     #[arg(long, value_name = "NAME=VALUES", value_parser = Axis::parse)]
     vary: Vec<Axis>,
     #[command(flatten)]

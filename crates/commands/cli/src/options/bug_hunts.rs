@@ -1,13 +1,16 @@
 //! The built-in scenarios that `gate PROTOCOL` runs, and in which it looks for an injected bug.
 
+use std::cmp::Reverse;
 use std::path::Path;
 
 use crate::terminal::error::CliError;
-use seedstorm_base::suggest::unknown_name;
+use crate::terminal::shell::command;
+use seedstorm_base::suggest::{closest_name, unknown_name};
 use seedstorm_campaign::campaign::ScenarioResults;
 use seedstorm_campaign::runner::Runner;
 use seedstorm_campaign::shipped;
 use seedstorm_kernel::scenario::{Document, own_bugs};
+use seedstorm_model::protocol::BugInfo;
 
 /// The bugs that the default scenario of their protocol does not find, each under a scenario that does.
 const HUNTS: &[(&str, &[&str])] = &[
@@ -96,5 +99,25 @@ pub(crate) fn check_bug(bug: &str, runner: &dyn Runner, document: &Document) -> 
         return Ok(());
     }
     let message = format!("--bug: {} has no bug {bug:?} to inject", runner.name());
-    Err(CliError::input(unknown_name(&message, bug, known)))
+    Err(unknown_bug(&message, bug, known, &[runner]))
+}
+
+/// The error for a bug that is none of the known ones. Nobody can guess their names, so unless the word is a misspelt
+/// name, the error describes the bugs of these protocols that have its words.
+pub(crate) fn unknown_bug(what: &str, word: &str, known: Vec<&str>, runners: &[&dyn Runner]) -> CliError {
+    const DESCRIBED: usize = 4;
+    let is_misspelt = closest_name(word, known.iter().copied()).is_some_and(|near| near.get(..3) == word.get(..3));
+    let [runner] = runners else { return CliError::input(unknown_name(what, word, known)) };
+    let score = |bug: &BugInfo| [bug.name, bug.about].map(|text| shipped::common_words(word, text));
+    let mut related: Vec<&BugInfo> = runner.bugs().iter().filter(|bug| score(bug) != [0, 0]).collect();
+    related.sort_by_key(|bug| Reverse(score(bug).iter().sum::<usize>()));
+    if is_misspelt || related.is_empty() {
+        return CliError::input(unknown_name(what, word, known));
+    }
+    let described = related.iter().take(DESCRIBED).map(|bug| format!("--bug {} ({})", bug.name, bug.about));
+    let list = command(&format!("list bugs --protocol {}", runner.name()));
+    CliError::input(format!(
+        "{what}; did you mean {}? `{list}` describes all",
+        described.collect::<Vec<_>>().join(", or ")
+    ))
 }

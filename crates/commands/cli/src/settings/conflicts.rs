@@ -105,8 +105,8 @@ impl Conflict<'_> {
         self.is_absent_from(&timed).then(|| (timed, format!("{path} is {value}, {REASON}")))
     }
 
-    /// Gives the setting that the error names its default, or else a time near a given one, as the longest backoff of
-    /// Paxos needs. A rate of faults has no such error, and may need their default duration.
+    /// Gives the setting that the error names its default, or else a time near a given one, as the longest
+    /// backoff of Paxos needs. A high rate of faults may need their default duration.
     fn other_value(&self) -> Option<(Value, String)> {
         let rates = self.changes.iter().filter_map(|(name, _)| PlainFault::named(name)?.duration_path());
         let paths = rates.chain(self.error.path.starts_with("params.").then_some(&*self.error.path));

@@ -114,8 +114,8 @@ fn long_form(scenario: &Value, path: &str, value: &Value) -> Value {
     range.or_else(|| groups(scenario, count?)).unwrap_or_else(|| value.clone())
 }
 
-/// The groups that a number of nodes stands for, if the protocol needs several. A commit protocol has this many nodes in
-/// all. Other protocols have this many servers, and keep their monitors and further layers.
+/// The groups that a number of nodes stands for, if the protocol needs several. A commit protocol has this many nodes
+/// in all. Other protocols have this many servers, and keep their monitors and further layers.
 pub(super) fn groups(scenario: &Value, count: u64) -> Option<Value> {
     let (servers, usual) = match protocol(scenario) {
         "two_phase" | "three_phase" => {

@@ -5,6 +5,7 @@ use std::fmt;
 
 use serde::Serialize;
 
+use super::axis::Axis;
 use super::cell::{Cell, Figure};
 use super::design::Design;
 use super::precision::Width;
@@ -92,6 +93,14 @@ pub fn check(now: &Design, before: &Results) -> Result<(), StaleBaseline> {
     if !is_same && (now.application.is_none() || before.application.is_none()) {
         return outdated("the scenario has changed since it was made");
     }
+    let is_new = |axis: &&Axis| axis.points.len() == 1 && !before.vary.contains(axis);
+    if let Some(Axis { name, points, .. }) = now.vary.iter().find(is_new).filter(|it| it.is_one_setting()) {
+        let value = &points[0].label;
+        return Err(StaleBaseline(format!(
+            "its grid differs: it was not made with {name}={value}; a baseline compares two versions under the same \
+             settings, and --vary {name}=OTHER,{value} compares two settings"
+        )));
+    }
     if now.vary != before.vary || now.is_one_at_a_time() != before.is_one_at_a_time() {
         return outdated("its grid differs");
     }
@@ -149,14 +158,10 @@ pub fn compare(now: &Results, before: &Results, tolerance: &Tolerance) -> Result
     check(&now.header.design, before)?;
     let (names, is_application) = (before.figures(), now.header.design.application.is_some());
     let pairs = pairs(now, before, &names);
-    let corrections = corrected_metrics(now, before);
-    let figures = before.cells.iter().flat_map(|cell| cell.figures.keys());
-    let corrected = figures.filter(|name| corrections.contains(&metric_of(name))).count() as u64;
-    if pairs.is_empty() && corrected > 0 {
-        return Ok(Comparison { corrected, ..Comparison::default() });
-    }
+    let corrected = corrected_figures(now, before);
     if pairs.is_empty() {
-        return Err(StaleBaseline("it has no metric in common with these results".to_owned()));
+        let none = StaleBaseline("it has no metric in common with these results".to_owned());
+        return if corrected > 0 { Ok(Comparison { corrected, ..Comparison::default() }) } else { Err(none) };
     }
     let widened = normal_quantile(1.0 - 0.05 / pairs.len() as f64) / normal_quantile(0.975);
     let mut found = Comparison { compared: pairs.len() as u64, corrected, ..Comparison::default() };
@@ -223,6 +228,13 @@ pub(crate) fn corrected_metrics<'a>(now: &Results, before: &'a Results) -> Vec<&
     names.filter(|_| now.header.corrects(&before.header)).filter(is_corrected).filter(has_value).collect()
 }
 
+/// The number of figures of the [corrected metrics](corrected_metrics) in a baseline.
+fn corrected_figures(now: &Results, before: &Results) -> u64 {
+    let corrected = corrected_metrics(now, before);
+    let figures = before.cells.iter().flat_map(|cell| cell.figures.keys());
+    figures.filter(|name| corrected.contains(&metric_of(name))).count() as u64
+}
+
 /// The metrics of a baseline that its version measured otherwise: it left something out, or counted too much.
 pub(crate) fn measured_otherwise<'a>(now: &Results, before: &'a Results) -> Vec<&'a str> {
     let is_changed =
@@ -271,7 +283,6 @@ mod tests {
 
     use super::*;
     use crate::sweep::Header;
-    use crate::sweep::axis::Axis;
     use crate::sweep::cell::PartFigures;
 
     /// A figure whose confidence interval reaches this far to each side.

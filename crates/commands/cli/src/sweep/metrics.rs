@@ -9,7 +9,7 @@ use super::course::{COURSE_FIGURES, RunCourse};
 use super::design::{Design, is_violation};
 use super::engine::measure_run;
 use super::precision::Width;
-use super::sample::{Metric, Observation, Unit, VIOLATIONS, Wanted};
+use super::sample::{Metric, Observation, Unit, VIOLATIONS, Wanted, metric_of};
 use seedstorm_base::suggest::unknown_name;
 use seedstorm_campaign::campaign::Job;
 use seedstorm_campaign::runner::Runner;
@@ -22,6 +22,15 @@ const REDEFINED: [(&str, &str); 5] = [
     ("failover_time", "from a leader's crash or pause until the next election, unless it resumes before that"),
     ("messages_per_command", "messages per command, including those of clients"),
     ("forced_writes_per_command", "forced writes per command: records whose sync a node waited for"),
+];
+
+/// Other words for our metrics. Clients send at a fixed rate, so the throughput is that rate times the availability.
+const OTHER_NAMES: [(&str, &[&str]); 5] = [
+    ("availability", &["throughput", "goodput", "success_rate"]),
+    ("committed", &["commits", "commit_rate"]),
+    ("leader_changes", &["elections"]),
+    ("mistakes", &["false_positives", "false_suspicions"]),
+    ("served_time_share", &["uptime"]),
 ];
 
 /// What the protocols in a grid measure.
@@ -122,7 +131,13 @@ impl KnownMetrics {
             return Ok(());
         }
         let known: BTreeSet<&str> = self.metrics.iter().map(|(known, _)| known.name.as_str()).collect();
-        Err(unknown_name(&format!("no protocol of this sweep measures {name:?}"), name, known))
+        let what = format!("no protocol of this sweep measures {name:?}");
+        let other = OTHER_NAMES.iter().find(|(ours, others)| others.contains(&name) && known.contains(metric_of(ours)));
+        let part = name.rsplit(['_', '-']).next().filter(|part| ["p50", "p90", "p95", "p99", "p999"].contains(part));
+        match other.map(|(ours, _)| (*ours).to_owned()).or(part.map(|part| format!("latency.{part}"))) {
+            Some(meant) => Err(format!("{what}; did you mean {meant}? (known: {})", Vec::from_iter(known).join(", "))),
+            None => Err(unknown_name(&what, name, known)),
+        }
     }
 
     /// Returns the unit of a figure.

@@ -218,8 +218,8 @@ impl Results {
         parts
     }
 
-    /// Checks that these results have everything that a sweep with this header would measure. They may have all metrics,
-    /// although it asks for only some. The error says what differs.
+    /// Checks that these results have everything that a sweep with this header would measure. They may have all
+    /// metrics, although it asks for only some. The error says what differs.
     pub(crate) fn covers(&self, header: &Header) -> Result<(), String> {
         let is_measured = |name: &String| self.metric(name).is_some();
         let has_all = self.header.design.metrics.is_empty() && header.design.metrics.iter().all(is_measured);

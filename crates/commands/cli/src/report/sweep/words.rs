@@ -3,16 +3,17 @@
 use crate::settings::{PlainFault, REPAIR, fault_kind};
 use crate::sweep::design::Design;
 use seedstorm_application::spec::PROTOCOL;
+use seedstorm_campaign::shipped;
 
 /// The name of a protocol in a sentence.
 pub(super) fn protocol_words(name: &str) -> &str {
-    match name {
+    match shipped::protocol_name(name) {
         "heartbeat" => "Heartbeats",
         "multi_paxos" => "Multi-Paxos",
         "paxos" => "Paxos",
         "raft" => "Raft",
-        "three_phase" | "3pc" => "Three-phase commit",
-        "two_phase" | "2pc" => "Two-phase commit",
+        "three_phase" => "Three-phase commit",
+        "two_phase" => "Two-phase commit",
         other => other,
     }
 }

@@ -1,0 +1,114 @@
+//! Checks the name of a setting, and says which one an unknown name probably stands for.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+
+use super::node_settings::own_setting;
+use super::{PlainFault, SHORT_NAMES};
+use seedstorm_base::suggest::closest_name;
+use seedstorm_campaign::runner::Runner;
+use seedstorm_campaign::shipped::common_words;
+use seedstorm_kernel::scenario::setting::{get, without_indices};
+
+/// What other tools call our settings.
+pub(crate) const OTHER_NAMES: &[(&str, &[&str])] = &[
+    ("run_for", &["duration", "for", "time", "time_limit", "length"]),
+    ("nodes", &["replicas", "servers", "node_count", "cluster_size", "size"]),
+    ("loss", &["drop", "drop_rate", "packet_loss", "message_loss"]),
+    ("clock.offset", &["skew", "clock_skew"]),
+    ("clock.drift_ppm", &["drift", "clock_drift"]),
+    ("faults.pause.every", &["pause", "pauses"]),
+    ("faults.kill.every", &["kill", "kills"]),
+    ("workload.clients", &["concurrency"]),
+    ("workload.ops", &["rate", "load", "requests", "operations"]),
+    ("repair", &["mttr", "downtime", "restart", "restart_delay"]),
+];
+
+/// The paths of all settings, according to the published schema.
+pub(crate) struct KnownPaths {
+    /// `None` in a program without the schema, which finds unknown settings when it checks the changed scenario.
+    paths: Option<BTreeSet<String>>,
+    /// The names of each protocol's own settings, and of its bugs.
+    of_protocols: BTreeMap<&'static str, (Vec<String>, Vec<&'static str>)>,
+}
+
+impl KnownPaths {
+    #[cfg(feature = "schema")]
+    pub(crate) fn of(runners: &[&dyn Runner]) -> Self {
+        use seedstorm_kernel::scenario::{schema, setting::all_paths};
+        let protocols: Vec<_> = runners.iter().map(|runner| runner.schema()).collect();
+        let mut of_protocols = BTreeMap::new();
+        for protocol in &protocols {
+            let params = protocol.params["properties"].as_object().into_iter().flatten();
+            of_protocols.insert(protocol.name, (params.map(|(name, _)| name.clone()).collect(), protocol.bugs.clone()));
+        }
+        Self { paths: Some(all_paths(&schema(&protocols))), of_protocols }
+    }
+
+    #[cfg(not(feature = "schema"))]
+    pub(crate) fn of(_runners: &[&dyn Runner]) -> Self {
+        Self { paths: None, of_protocols: BTreeMap::new() }
+    }
+
+    /// Checks that this scenario can have a setting of this name.
+    ///
+    /// # Errors
+    /// It cannot. The message names the nearest settings.
+    pub(crate) fn check(&self, scenario: &Value, name: &str) -> Result<(), String> {
+        let shared = own_setting(name).map(|(_, setting)| format!("params.{setting}"));
+        let path = shared.as_deref().unwrap_or(name);
+        let is_stated = get(scenario, path).is_some() || get(scenario, name).is_some();
+        let has_own_name = PlainFault::named(name).is_some() || SHORT_NAMES.contains(&name);
+        let Some(known) = self.paths.as_ref().filter(|_| !is_stated && !has_own_name) else { return Ok(()) };
+        if known.contains(&without_indices(path)) {
+            return Ok(());
+        }
+        let near = nearest(path, known);
+        let hint = if near.is_empty() {
+            self.own_names(scenario, name)
+        } else {
+            format!("; did you mean {}?", near.join(" or "))
+        };
+        Err(format!(
+            "scenarios have no such setting{hint} (the faults are crashes, partitions, loss and delay, and the times are \
+             interval, timeout and repair; `schema` shows all settings)"
+        ))
+    }
+
+    /// Lists the settings of the scenario's protocol, and those of its bugs that have a word of this name. For example,
+    /// the size of a quorum is no setting, but a bug makes it too small.
+    fn own_names(&self, scenario: &Value, name: &str) -> String {
+        /// The settings of programs are too many for a message.
+        const LISTED_MAX: usize = 30;
+        let Some((params, bugs)) = scenario["protocol"].as_str().and_then(|it| self.of_protocols.get(it)) else {
+            return String::new();
+        };
+        let bugs = bugs.iter().filter(|bug| common_words(name, bug) > 0);
+        let mut hints: String = bugs.map(|bug| format!("; there is --bug {bug}")).collect();
+        if (1..=LISTED_MAX).contains(&params.len()) {
+            hints += &format!("; the protocol has params.{}", params.join(", params."));
+        }
+        hints
+    }
+}
+
+/// The names that an unknown one probably stands for.
+fn nearest<'a>(name: &str, known: &'a BTreeSet<String>) -> Vec<&'a str> {
+    let name = &name.replace('-', "_");
+    if let Some((ours, _)) = OTHER_NAMES.iter().find(|(_, others)| others.contains(&name.as_str())) {
+        return vec![ours];
+    }
+    // Unrelated words of one length, such as `quorum` and `about`, can be as near as a misspelling is.
+    let begins_alike = |near: &&str| near.get(..1) == name.get(..1);
+    let mut near: Vec<&str> = PlainFault::meant_by(name).map(PlainFault::name).into_iter().collect();
+    near.extend(closest_name(name, SHORT_NAMES).filter(begins_alike));
+    let mut with_section: Vec<&str> = known.iter().map(String::as_str).collect();
+    with_section
+        .retain(|known| known.strip_suffix(name).is_some_and(|section| section.is_empty() || section.ends_with('.')));
+    near.extend(with_section.into_iter().min_by_key(|known| known.matches('.').count()));
+    if near.is_empty() {
+        near.extend(closest_name(name, known.iter().map(String::as_str)).filter(begins_alike));
+    }
+    near
+}
