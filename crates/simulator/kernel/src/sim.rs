@@ -372,14 +372,15 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             return false;
         }
         let milestone = self.phase_state.milestone();
-        match self.queue.pop_until(until.min(milestone).0) {
-            Some((at, order, event)) => {
+        match self.queue.pop_key_until(until.min(milestone).0) {
+            Some(key) => {
                 if self.large {
                     self.prefetch_nodes();
                 }
-                self.now = Time(at);
+                self.now = Time(key.time());
                 self.property_results.set_now(self.now);
-                self.process_event(event, order);
+                let event = self.queue.take(key);
+                self.process_event(event, key.seq());
                 true
             }
             None if milestone <= until => {

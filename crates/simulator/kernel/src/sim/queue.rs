@@ -44,6 +44,9 @@ mod slab;
 mod tests;
 mod vacancies;
 
+use std::cell::Cell;
+use std::mem::ManuallyDrop;
+
 use heap::Heap;
 use ring::{MIN_BUCKETS, Ring};
 use slab::{Key, Slab, TIME_BITS};
@@ -163,8 +166,9 @@ impl<E> Queue<E> {
     /// Adds an event due at `time` ns, after those already pending for that instant.
     #[inline(always)]
     pub(crate) fn push(&mut self, time: u64, event: E) {
+        let event = ManuallyDrop::new(event);
         let seq = self.reserve_seq();
-        self.push_with(time, seq, event);
+        self.push_with(time, seq, ManuallyDrop::into_inner(event));
     }
 
     /// Adds an event due at `time` ns, under a sequence number reserved with [`Queue::reserve_seq`].
@@ -173,6 +177,8 @@ impl<E> Queue<E> {
     /// effect.
     #[inline(always)]
     pub(crate) fn push_with(&mut self, time: u64, seq: u64, event: E) {
+        // If a panic had to drop the event, it would be constructed on the stack and then copied into its slot.
+        let event = ManuallyDrop::new(event);
         assert!(time >= self.now, "event at {time} ns is before the current time, {} ns", self.now);
         let key = self.slab.insert(time, seq, event);
         self.add(key);
@@ -181,7 +187,11 @@ impl<E> Queue<E> {
     /// The part of a push that is the same for all kinds of events.
     #[inline(never)]
     fn add(&mut self, key: Key) {
-        self.place(key);
+        if self.has_ring() || self.len() > RING_ABOVE || key < self.run_first() {
+            self.place(key);
+        } else {
+            self.insert_without_branches(key);
+        }
         if self.len() > self.grow_above {
             self.rebuild(None);
         }
@@ -212,6 +222,14 @@ impl<E> Queue<E> {
     /// Removes the next event if it is due at `limit` ns or before.
     #[inline(always)]
     pub(crate) fn pop_until(&mut self, limit: u64) -> Option<(u64, u64, E)> {
+        let key = self.pop_key_until(limit)?;
+        Some((key.time(), key.seq(), self.take(key)))
+    }
+
+    /// The first half of [`pop_until`](Queue::pop_until). The caller must then [`take`](Queue::take) the event. If it
+    /// does so just before it matches on it, the event is not copied as a whole.
+    #[inline(always)]
+    pub(super) fn pop_key_until(&mut self, limit: u64) -> Option<Key> {
         let key = match self.run.last() {
             Some(&key) if key < self.heap.first() && key.time() <= limit => {
                 self.run.pop();
@@ -221,7 +239,13 @@ impl<E> Queue<E> {
         };
         self.now = key.time();
         self.window.pops = self.window.pops.wrapping_add(1);
-        Some((key.time(), key.seq(), self.slab.take(key.slot())))
+        Some(key)
+    }
+
+    /// Moves out the event of the key that was just popped.
+    #[inline(always)]
+    pub(super) fn take(&mut self, key: Key) -> E {
+        self.slab.take(key.slot())
     }
 
     /// Removes the next key, wherever it is. Not inlined, so that the usual pop stays small.
@@ -284,6 +308,23 @@ impl<E> Queue<E> {
         } else {
             self.insert_in_run(key);
         }
+    }
+
+    /// Inserts a key into a short run, but not as its earliest. With random latencies, the end of an insertion sort
+    /// cannot be predicted. This loop always passes the whole run, so the processor can start on the next event
+    /// before it knows the time of this one.
+    #[inline(always)]
+    fn insert_without_branches(&mut self, key: Key) {
+        let first = self.run_first();
+        let run = Cell::from_mut(self.run.as_mut_slice()).as_slice_of_cells();
+        let mut earlier = 1usize;
+        for pair in run.windows(2).rev() {
+            let is_earlier = usize::from(pair[0].get() < key);
+            pair[is_earlier].set(pair[0].get());
+            earlier = earlier.wrapping_add(is_earlier);
+        }
+        run[run.len() - earlier].set(key);
+        self.run.push(first);
     }
 
     /// One step of insertion sort. It starts at the end, where messages without delay belong.

@@ -5,6 +5,8 @@
 //! loads the cache line in which its payload begins. For the same reason slots are aligned to cache lines: payloads of
 //! up to 40 bytes take one, up to 104 bytes take two.
 
+use std::mem::ManuallyDrop;
+
 use super::vacancies::Vacancies;
 
 /// Times are below two to this power: 2^56 ns are 833 days.
@@ -14,7 +16,7 @@ const SLOT_BITS: u32 = 32;
 
 /// `time:56, seq:40, slot:32`, so that comparing two integers compares time and then sequence.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Key(u128);
+pub(crate) struct Key(u128);
 
 impl Key {
     /// Later than every real key.
@@ -30,13 +32,13 @@ impl Key {
 
     /// When the event is due, in nanoseconds.
     #[inline]
-    pub(super) fn time(self) -> u64 {
+    pub(crate) fn time(self) -> u64 {
         (self.0 >> (SEQ_BITS + SLOT_BITS)) as u64
     }
 
     /// The tie-breaker among events of one instant.
     #[inline]
-    pub(super) fn seq(self) -> u64 {
+    pub(crate) fn seq(self) -> u64 {
         (self.0 >> SLOT_BITS) as u64 & ((1 << SEQ_BITS) - 1)
     }
 
@@ -78,14 +80,14 @@ impl<E> Slab<E> {
 
     /// Stores the event and returns its key.
     #[inline(always)]
-    pub(super) fn insert(&mut self, time: u64, seq: u64, event: E) -> Key {
+    pub(super) fn insert(&mut self, time: u64, seq: u64, event: ManuallyDrop<E>) -> Key {
         // The event is used only to fill its slot, so that it is constructed there instead of being copied.
         let number = self.vacant.take().unwrap_or_else(|| self.grow());
         self.len += 1;
         let slot = &mut self.slots[number as usize];
         slot.key = Key::new(time, seq, number);
         // The slot is vacant, so there is nothing to drop.
-        std::mem::forget(slot.event.replace(event));
+        std::mem::forget(slot.event.replace(ManuallyDrop::into_inner(event)));
         slot.key
     }
 
