@@ -89,6 +89,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         }
     }
 
+    #[inline(never)]
     pub(super) fn write_unforced(&mut self, node: NodeId, write: <P::Disk as Durable>::Write) {
         self.log.record(self.now, RecordKind::Write, node.0.into(), content_hash(&write), 0);
         self.trace(RecordKind::Write, Endpoint::Node(node), None, || format!("{write:?}"));

@@ -18,9 +18,14 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     #[inline(always)]
     pub(super) fn release_effect(&mut self, node: NodeId, effect: Effect<P>) -> Flow {
         match effect {
-            // Sockets handle their own loopback, except for the connections that the orchestrator must see.
-            Effect::Send { to, msg } if to == node && !P::HAS_SOCKETS => return self.send_to_self(node, msg),
-            Effect::Send { to, msg } => self.send(node, to, msg),
+            // With a guard on this arm, the compiler would copy every effect to the stack first.
+            Effect::Send { to, msg } => {
+                // Sockets handle their own loopback, except for the connections that the orchestrator must see.
+                if to == node && !P::HAS_SOCKETS {
+                    return self.send_to_self(node, msg);
+                }
+                self.send(node, to, msg);
+            }
             Effect::Fact(fact) => self.fact(node, &fact),
             Effect::Arm { timer, after } => self.arm(node, timer, after),
             Effect::Disarm(timer) => {

@@ -66,7 +66,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         if let Some(counter) = &mut self.message_counter {
             counter.count(from, &msg, P::message_kind(&msg));
         }
-        self.put_in_transit(&envelope, fate, msg, |msg, _| Event::Deliver { to, from, hash, msg });
+        self.put_in_transit(&envelope, fate, msg, move |msg, _| Event::Deliver { to, from, hash, msg });
     }
 
     /// Puts a message in transit, according to its fate. `event` returns the event of its arrival; the flag marks the
@@ -80,35 +80,33 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         event: impl Fn(M, bool) -> Event<P>,
     ) {
         self.counters.sent += 1;
-        match fate {
-            Fate::Deliver(delay) => self.queue.push((envelope.sent + delay).0, event(content, false)),
-            Fate::Twice(first, second) => {
-                let copies = [event(content.clone(), false), event(content, true)];
-                self.put_in_transit_twice(
-                    envelope.ends(),
-                    envelope.hash,
-                    [envelope.sent + first.min(second), envelope.sent + first.max(second)],
-                    copies,
-                );
-            }
-            Fate::Lost => self.drop_message(RecordKind::Lost, envelope.ends(), envelope.hash, None),
-            Fate::Cut => self.drop_message(RecordKind::Cut, envelope.ends(), envelope.hash, None),
+        if let Fate::Deliver(delay) = fate {
+            return self.queue.push((envelope.sent + delay).0, event(content, false));
         }
+        // With a copy, the envelope need not be in memory on the usual path.
+        self.duplicate_or_drop(&{ *envelope }, fate, content, event);
     }
 
+    /// Carries out any fate other than a single delivery.
     #[cold]
-    fn put_in_transit_twice(
+    fn duplicate_or_drop<M: Clone>(
         &mut self,
-        [from, to]: [Endpoint; 2],
-        hash: u64,
-        arrivals: [Time; 2],
-        copies: [Event<P>; 2],
+        envelope: &Envelope,
+        fate: Fate,
+        content: M,
+        event: impl Fn(M, bool) -> Event<P>,
     ) {
+        let (ends @ [from, to], hash) = (envelope.ends(), envelope.hash);
+        let Fate::Twice(first, second) = fate else {
+            let what = if fate == Fate::Cut { RecordKind::Cut } else { RecordKind::Lost };
+            return self.drop_message(what, ends, hash, None);
+        };
         self.counters.doubled += 1;
         self.log.record(self.now, RecordKind::Twice, from.word(), to.word(), hash);
-        self.trace_message(RecordKind::Twice, [from, to], |queue| Some(queue.peek_seq() + 1), String::new);
-        for (at, copy) in arrivals.into_iter().zip(copies) {
-            self.queue.push(at.0, copy);
+        self.trace_message(RecordKind::Twice, ends, |queue| Some(queue.peek_seq() + 1), String::new);
+        let copies = [event(content.clone(), false), event(content, true)];
+        for (delay, copy) in [first.min(second), first.max(second)].into_iter().zip(copies) {
+            self.queue.push((envelope.sent + delay).0, copy);
         }
     }
 
@@ -168,6 +166,6 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             |queue| fate.arrives().then(|| queue.peek_seq()),
             || format!("{id} {reply:?}"),
         );
-        self.put_in_transit(&envelope, fate, reply, |reply, echo| Event::Reply { from, id, reply, echo });
+        self.put_in_transit(&envelope, fate, reply, move |reply, echo| Event::Reply { from, id, reply, echo });
     }
 }

@@ -1,5 +1,7 @@
 //! Turns: an input reaches a node, its handler runs, and its effects leave in the order in which it requested them.
 
+use std::mem::ManuallyDrop;
+
 use super::Sim;
 use super::event::Event;
 use super::node::{Status, Waiting, Work};
@@ -56,7 +58,12 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         if self.exchange.is_of_interest(hash, self.log.events) {
             return self.deliver_observed([from, to], hash, msg);
         }
-        self.input(to, Input::Message { from, msg });
+        // Unlike `input`, each branch has its own value, so that the usual one need not be in memory.
+        if self.nodes.0[to.index()].plain {
+            self.turn(to, Input::Message { from, msg });
+        } else {
+            self.input_slow_path(to, Input::Message { from, msg });
+        }
     }
 
     /// Tells a running node that its connection to `peer` is there again, if it had broken.
@@ -158,8 +165,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
 
     #[inline(always)]
     fn turn(&mut self, node: NodeId, input: Input<P>) {
+        let input = ManuallyDrop::new(input);
         self.prepare(node);
-        self.call_handler(node, input);
+        self.call_handler(node, ManuallyDrop::into_inner(input));
         self.after_handler(node);
     }
 
@@ -204,16 +212,18 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
 
     #[inline(always)]
     pub(super) fn call_handler(&mut self, node: NodeId, input: Input<P>) {
+        // If a panic before the handler had to drop the input, every message would be copied once more.
+        let input = ManuallyDrop::new(input);
         self.update_conditions(node);
         let slot = &mut self.nodes.0[node.index()];
         let clocks = clocks(slot, self.now);
         let config = self.configs.numbered(slot.config);
         let disk_is_full = has_full_disk(slot);
-        let Some(state) = &mut slot.state else { return };
+        let Some(state) = &mut slot.state else { return drop(ManuallyDrop::into_inner(input)) };
         let io = Io::new(node, clocks, &self.layout, config, &mut self.outbox).with_full_disk(disk_is_full);
         let io = if P::Disk::HAS_PAGE_CACHE { io.with_machine(&self.conditions, &slot.disk) } else { io };
         Self::capture_turn(self.now, Some(node));
-        turn::turn(state, input, io);
+        turn::turn(state, ManuallyDrop::into_inner(input), io);
         Self::capture_turn(self.now, None);
         if let Some(fingerprint) = state.fingerprint() {
             self.log.record(self.now, RecordKind::Fact, node.0.into(), u64::MAX, fingerprint);

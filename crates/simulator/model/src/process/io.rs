@@ -1,6 +1,7 @@
 //! What a handler may know, and what it can ask for.
 
 use std::collections::VecDeque;
+use std::mem::ManuallyDrop;
 
 use super::os::{Condition, Conditions};
 use super::{ClusterLayout, Durable, FaultPoints, Process, TurnRng, WriteId};
@@ -86,6 +87,29 @@ impl<P: Process> Default for Outbox<P> {
             rng: TurnRng::default(),
             points: FaultPoints::default(),
         }
+    }
+}
+
+impl<P: Process> Outbox<P> {
+    /// Appends an effect, which the compiler then constructs in its place.
+    ///
+    /// If a panic had to drop the effect, it would be constructed on the stack and copied, and reading it back in wider
+    /// pieces stalls the processor. So it is not dropped while the outbox grows, and the assertion shows the compiler
+    /// that `push_back` cannot panic.
+    #[inline(always)]
+    fn push(&mut self, effect: Effect<P>) {
+        let effect = ManuallyDrop::new(effect);
+        if self.effects.len() == self.effects.capacity() {
+            self.grow();
+        }
+        assert!(self.effects.len() != self.effects.capacity(), "the outbox has grown");
+        self.effects.push_back(ManuallyDrop::into_inner(effect));
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn grow(&mut self) {
+        self.effects.reserve(1);
     }
 }
 
@@ -175,7 +199,7 @@ impl<'a, P: Process> Io<'a, P> {
 
     /// A write was refused because the disk is full.
     pub fn write_refused(&mut self) {
-        self.outbox.effects.push_back(Effect::WriteRefused);
+        self.outbox.push(Effect::WriteRefused);
     }
 
     /// What faults do to this machine now, if its disk has a [page cache](Durable::HAS_PAGE_CACHE).
@@ -192,12 +216,12 @@ impl<'a, P: Process> Io<'a, P> {
 
     /// A program has been affected by this condition.
     pub fn affected(&mut self, condition: Condition) {
-        self.outbox.effects.push_back(Effect::Affected(condition));
+        self.outbox.push(Effect::Affected(condition));
     }
 
     /// The program has ended after it was asked to.
     pub fn exit(&mut self) {
-        self.outbox.effects.push_back(Effect::Exit);
+        self.outbox.push(Effect::Exit);
     }
 
     fn own_group(&self) -> usize {
@@ -227,7 +251,7 @@ impl<'a, P: Process> Io<'a, P> {
     /// Sends a message. A message to the node itself arrives in the same turn.
     #[inline(always)]
     pub fn send(&mut self, to: NodeId, msg: P::Msg) {
-        self.outbox.effects.push_back(Effect::Send { to, msg });
+        self.outbox.push(Effect::Send { to, msg });
     }
 
     /// Sends a message to all [`peers`](Io::peers), one after another.
@@ -240,7 +264,7 @@ impl<'a, P: Process> Io<'a, P> {
     /// Starts a timer, or restarts it if an equal one is armed.
     #[inline]
     pub fn arm(&mut self, timer: P::Timer, after: Span) {
-        self.outbox.effects.push_back(Effect::Arm { timer, after });
+        self.outbox.push(Effect::Arm { timer, after });
     }
 
     /// Starts a timer with a random duration from `low` to `high`.
@@ -253,14 +277,14 @@ impl<'a, P: Process> Io<'a, P> {
     /// Stops a timer. Does nothing if it is not armed.
     #[inline]
     pub fn disarm(&mut self, timer: P::Timer) {
-        self.outbox.effects.push_back(Effect::Disarm(timer));
+        self.outbox.push(Effect::Disarm(timer));
     }
 
     /// Writes a record, and holds back all effects requested after it until it is synced. Until then, the node handles
     /// no input.
     #[inline]
     pub fn persist(&mut self, write: <P::Disk as Durable>::Write) {
-        self.outbox.effects.push_back(Effect::Persist(write));
+        self.outbox.push(Effect::Persist(write));
     }
 
     /// Writes records in order, and holds back everything that is requested after it until all are synced.
@@ -278,7 +302,7 @@ impl<'a, P: Process> Io<'a, P> {
     /// Writes a record without forcing it to the disk. It stays in the page cache until the next forced record of the
     /// same file, or until the operating system writes it back, which takes seconds.
     pub fn write_unforced(&mut self, write: <P::Disk as Durable>::Write) {
-        self.outbox.effects.push_back(Effect::WriteUnforced(write));
+        self.outbox.push(Effect::WriteUnforced(write));
     }
 
     /// Writes a record without waiting. Returns the id with which [`Process::on_synced`] is called once it is synced.
@@ -286,36 +310,36 @@ impl<'a, P: Process> Io<'a, P> {
     pub fn write(&mut self, write: <P::Disk as Durable>::Write) -> WriteId {
         self.outbox.last_write.0 += 1;
         let id = self.outbox.last_write;
-        self.outbox.effects.push_back(Effect::Write(write, id));
+        self.outbox.push(Effect::Write(write, id));
         id
     }
 
     /// Answers a client.
     #[inline]
     pub fn reply(&mut self, id: OpId, reply: P::Reply) {
-        self.outbox.effects.push_back(Effect::Reply { id, reply });
+        self.outbox.push(Effect::Reply { id, reply });
     }
 
     /// Begins an operation that the node requests as a client does: it becomes a part of the history. No client may
     /// use the `id`.
     pub fn invoke(&mut self, id: OpId, op: P::Op) {
-        self.outbox.effects.push_back(Effect::Invoke { id, op });
+        self.outbox.push(Effect::Invoke { id, op });
     }
 
     /// Ends an operation of the node's own. Those that never end have an unknown outcome.
     pub fn returned(&mut self, id: OpId, reply: P::Reply) {
-        self.outbox.effects.push_back(Effect::Return { id, reply });
+        self.outbox.push(Effect::Return { id, reply });
     }
 
     /// Reports a fact to the properties and to the report of the run.
     #[inline]
     pub fn fact(&mut self, fact: P::Fact) {
-        self.outbox.effects.push_back(Effect::Fact(fact));
+        self.outbox.push(Effect::Fact(fact));
     }
 
     /// Refuses to run, usually in [`Process::boot`] because of what is on the disk. The node stops, and stays down.
     pub fn refuse(&mut self, why: impl Into<String>) {
-        self.outbox.effects.push_back(Effect::Refuse(why.into()));
+        self.outbox.push(Effect::Refuse(why.into()));
     }
 
     /// A fault point: whether to do something now that is allowed but rare, as in `if io.maybe("flush early", "10%")`.

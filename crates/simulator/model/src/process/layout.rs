@@ -84,6 +84,7 @@ impl ClusterLayout {
 
     /// Number of nodes, spares included.
     #[must_use]
+    #[inline]
     pub fn len(&self) -> u32 {
         self.groups.last().map_or(0, |group| group.spares.end)
     }
