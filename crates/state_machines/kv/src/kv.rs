@@ -191,6 +191,7 @@ impl Op {
     }
 
     /// Applies the operation to the value of its key and returns the answer. The properties have a model of their own.
+    #[inline(always)]
     pub fn step(&self, held: &mut Option<Value>) -> Answer {
         match self {
             Self::Get(_) => Answer::Value(held.clone()),

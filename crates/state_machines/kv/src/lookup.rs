@@ -2,18 +2,23 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::hash::{Hash, Hasher};
+use std::hash::{BuildHasher, Hash, Hasher};
 
 use hashbrown::HashTable;
 use hashbrown::hash_table::Entry;
+use rustc_hash::FxBuildHasher;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-
-use seedstorm_base::rng::content_hash;
 
 /// A hash table that never shows its own order. It is printed, hashed and serialised exactly as a `BTreeMap` with the
 /// same content, for which it sorts its keys each time.
 #[derive(Clone)]
 pub struct Lookup<K, V>(HashTable<(K, V)>);
+
+/// Most keys are consecutive small numbers, for which one multiplication is enough.
+#[inline(always)]
+fn table_hash(key: &impl Hash) -> u64 {
+    FxBuildHasher.hash_one(key)
+}
 
 impl<K, V> Default for Lookup<K, V> {
     fn default() -> Self {
@@ -24,22 +29,22 @@ impl<K, V> Default for Lookup<K, V> {
 impl<K: Eq + Hash, V> Lookup<K, V> {
     #[inline]
     pub fn get(&self, key: &K) -> Option<&V> {
-        self.0.find(content_hash(key), |(own, _)| own == key).map(|(_, value)| value)
+        self.0.find(table_hash(key), |(own, _)| own == key).map(|(_, value)| value)
     }
 
     /// The place of a key, whether or not it is there.
     #[inline(always)]
     pub fn entry(&mut self, key: &K) -> Entry<'_, (K, V)> {
         // Mostly it is there. A search that need not remember free places is much shorter.
-        match self.0.find_entry(content_hash(key), |(own, _)| own == key) {
+        match self.0.find_entry(table_hash(key), |(own, _)| own == key) {
             Ok(known) => Entry::Occupied(known),
-            Err(absent) => Self::vacancy(absent.into_table(), content_hash(key)),
+            Err(absent) => Self::vacancy(absent.into_table(), table_hash(key)),
         }
     }
 
     #[inline(never)]
     fn vacancy(table: &mut HashTable<(K, V)>, hash: u64) -> Entry<'_, (K, V)> {
-        table.entry(hash, |_| false, |(own, _)| content_hash(own))
+        table.entry(hash, |_| false, |(own, _)| table_hash(own))
     }
 
     #[inline]
@@ -47,7 +52,7 @@ impl<K: Eq + Hash, V> Lookup<K, V> {
         &mut self.entry(&key).insert((key, value)).into_mut().1
     }
 
-    #[inline]
+    #[inline(always)]
     pub fn or_default(&mut self, key: K) -> &mut V
     where
         V: Default,
@@ -57,7 +62,7 @@ impl<K: Eq + Hash, V> Lookup<K, V> {
 
     #[inline]
     pub fn get_mut(&mut self, key: &K) -> Option<&mut V> {
-        self.0.find_mut(content_hash(key), |(own, _)| own == key).map(|(_, value)| value)
+        self.0.find_mut(table_hash(key), |(own, _)| own == key).map(|(_, value)| value)
     }
 
     /// Changes each value, in no particular order.
@@ -67,7 +72,7 @@ impl<K: Eq + Hash, V> Lookup<K, V> {
 
     #[inline]
     pub fn remove(&mut self, key: &K) -> Option<V> {
-        let ((_, value), _) = self.0.find_entry(content_hash(key), |(own, _)| own == key).ok()?.remove();
+        let ((_, value), _) = self.0.find_entry(table_hash(key), |(own, _)| own == key).ok()?.remove();
         Some(value)
     }
 }
@@ -137,7 +142,7 @@ impl<'de, K: Ord + Hash + Deserialize<'de>, V: Deserialize<'de>> Deserialize<'de
 #[cfg(test)]
 mod tests {
     use super::*;
-    use seedstorm_base::rng::{RandomSource, RngKey, Seed};
+    use seedstorm_base::rng::{RandomSource, RngKey, Seed, content_hash};
 
     #[test]
     fn it_cannot_be_told_from_an_ordered_map() {

@@ -13,6 +13,8 @@ use seedstorm_base::rng::content_hash;
 /// is created.
 pub struct Shared<T>(Rc<HashedContent<T>>);
 
+/// The hash comes first, so that it shares a cache line with the reference count.
+#[repr(C)]
 struct HashedContent<T> {
     hash: u64,
     content: T,

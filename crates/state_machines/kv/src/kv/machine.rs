@@ -25,7 +25,7 @@ impl StateMachine for Store {
     type Op = Op;
     type Answer = Answer;
 
-    #[inline]
+    #[inline(always)]
     fn apply(&mut self, op: &Op) -> Answer {
         op.step(self.keys.or_default(op.key()))
     }

@@ -53,7 +53,7 @@ impl<M: StateMachine> Replicated<M> {
 
     /// Returns what is known about an operation.
     #[must_use]
-    #[inline]
+    #[inline(always)]
     pub fn session_status(&self, id: OpId) -> SessionStatus<M::Answer> {
         match self.sessions.get(&id.client) {
             Some(session) if session.n > id.n => SessionStatus::Past,

@@ -12,10 +12,12 @@ impl Model for StoreModel {
     type Part = Key;
     type State = Option<Value>;
 
+    #[inline]
     fn part(op: &Op) -> Key {
         op.key()
     }
 
+    #[inline]
     fn held(store: &Store, &key: &Key) -> Option<Option<Value>> {
         Some(store.get(key))
     }
