@@ -21,6 +21,8 @@ mod state_machine_safety;
 #[cfg(test)]
 mod tests;
 
+use std::ops::Range;
+
 use super::{Index, Log, LogEntry, Membership, Position};
 use crate::kv::check::StoreModel;
 use crate::replicated;
@@ -98,9 +100,9 @@ struct Reader {
 }
 
 impl Reader {
-    /// Marks the log as read. Returns the first index that may be new.
+    /// Marks the log as read. Returns the indices that may be new.
     #[inline(always)]
-    fn advance(&mut self, log: &Log<impl LogEntry>, commit: Index) -> Index {
+    fn advance(&mut self, log: &Log<impl LogEntry>, commit: Index) -> Range<Index> {
         let last = log.last();
         // The log continues from a snapshot of entries that were not known to be committed. What follows may be old.
         let is_replaced = log.start().index > self.committed.index;
@@ -108,12 +110,12 @@ impl Reader {
             if commit != self.committed.index {
                 self.committed = log.position(commit).unwrap_or(log.start());
             }
-            return last.index + 1;
+            return 0..0;
         }
         let known = [self.seen, self.committed].into_iter().find(|&known| !is_replaced && log.contains(known));
         let known = known.unwrap_or(log.start());
         self.seen = last;
         self.committed = log.position(commit).unwrap_or(log.start());
-        known.index + 1
+        known.index + 1..last.index + 1
     }
 }

@@ -27,15 +27,18 @@ impl<P: RaftNode> Property<P> for LeaderAppendOnly {
     #[inline(always)]
     fn on_turn(&mut self, at: EventContext, view: NodeView<'_, P>) -> Evaluation {
         let RaftView { term, is_leader, log, .. } = view.state.raft();
+        let leading = &mut self.leading[at.node.index()];
+        if !is_leader {
+            *leading = None;
+            return Evaluation::Skip;
+        }
         let last = log.last();
-        let leads = is_leader.then_some((term, last));
-        let before = std::mem::replace(&mut self.leading[at.node.index()], leads);
-        match (before, leads) {
-            (Some((then, end)), Some((now, _))) if then == now && !log.agrees(end) => {
+        match leading.replace((term, last)) {
+            Some((then, end)) if then == term && !log.agrees(end) => {
                 let evidence = Evidence::new("a leader dropped or overwrote an entry").node(at.node);
-                evidence.value("entry", end).value("end", last).value("term", now).into()
+                evidence.value("entry", end).value("end", last).value("term", term).into()
             }
-            (Some((then, end)), Some((now, _))) if then == now && last != end => Evaluation::Held,
+            Some((then, end)) if then == term && last != end => Evaluation::Held,
             _ => Evaluation::Skip,
         }
     }

@@ -49,8 +49,7 @@ impl LogMatching {
             return Evaluation::Skip;
         }
         let Some((mut hash, from)) = self.start_of_check(log, from) else { return Evaluation::Skip };
-        for index in from..log.last().index + 1 {
-            let Some(entry) = log.entry(index) else { continue };
+        for (index, entry) in (from..).zip(log.slice(from, usize::MAX)) {
             hash = content_hash(&(hash, entry.term(), entry.content_hash()));
             if !self.record_hash(Position { term: entry.term(), index }, hash) {
                 let evidence = Evidence::new("two logs differ up to an entry of the same index and term").node(node);
@@ -90,8 +89,8 @@ impl<P: RaftNode> Property<P> for LogMatching {
     #[inline(always)]
     fn on_turn(&mut self, at: EventContext, view: NodeView<'_, P>) -> Evaluation {
         let RaftView { log, commit, .. } = view.state.raft();
-        let from = self.readers[at.node.index()].advance(log, commit);
-        if from > log.last().index { Evaluation::Skip } else { self.check_entries(at.node, log, from) }
+        let new = self.readers[at.node.index()].advance(log, commit);
+        if new.is_empty() { Evaluation::Skip } else { self.check_entries(at.node, log, new.start) }
     }
 
     fn on_world_event(&mut self, _now: Time, event: &WorldEvent) -> Evaluation {

@@ -2,6 +2,8 @@
 //! decreases, even across restarts. No entry has a later term than its node. Terms never decrease along a log. Applied
 //! entries are committed, committed entries are in the log, and neither index goes back before a restart.
 
+use std::ops::Range;
+
 use super::Reader;
 use crate::raft::{Index, Log, LogEntry, RaftNode, RaftView, Term};
 use seedstorm_model::property::{
@@ -78,17 +80,23 @@ impl LastSeen {
         if applied < self.applied {
             return broken("an applied index went back").value("from", self.applied).value("to", applied).into();
         }
-        let from = self.reader.advance(log, commit);
-        match first_decrease(log, from) {
+        let new = self.reader.advance(log, commit);
+        match first_decrease(log, new.clone()) {
             Some(index) => broken("terms decrease along a log").value("index", index).into(),
-            None if from <= last.index || term > self.term => Evaluation::Held,
+            None if !new.is_empty() || term > self.term => Evaluation::Held,
             None => Evaluation::Skip,
         }
     }
 }
 
-/// The first entry from `from` on that has an earlier term than its predecessor.
+/// The first of these entries that has an earlier term than its predecessor.
 #[inline(always)]
-fn first_decrease(log: &Log<impl LogEntry>, from: Index) -> Option<Index> {
-    (from..log.last().index + 1).find(|&index| log.term_at(index) < log.term_at(index - 1))
+fn first_decrease(log: &Log<impl LogEntry>, indices: Range<Index>) -> Option<Index> {
+    if indices.is_empty() {
+        return None;
+    }
+    let mut before = log.term_at(indices.start - 1).unwrap_or(0);
+    let mut terms = log.slice(indices.start, usize::MAX).iter().map(LogEntry::term);
+    let place = terms.position(|term| term < std::mem::replace(&mut before, term))?;
+    Some(indices.start + place as u64)
 }

@@ -52,18 +52,25 @@ impl<T: Copy + PartialEq + std::fmt::Debug> FirstApplied<T> {
         Some(first)
     }
 
-    #[inline]
+    #[inline(always)]
     fn check_entry(&mut self, node: NodeId, index: u64, entry: T) -> Evaluation {
         let place = index as usize - 1;
         if self.applied.len() <= place {
-            self.applied.resize(place + 1, None);
+            self.make_room(place);
         }
         let (first, by) = *self.applied[place].get_or_insert((entry, node));
-        if first == entry {
-            return Evaluation::Held;
-        }
+        if first == entry { Evaluation::Held } else { Self::differing(index, (first, by), (entry, node)) }
+    }
+
+    #[inline(never)]
+    fn make_room(&mut self, place: usize) {
+        self.applied.resize(place + 1, None);
+    }
+
+    #[cold]
+    fn differing(index: u64, (first, by): (T, NodeId), (second, node): (T, NodeId)) -> Evaluation {
         let evidence = Evidence::new("two nodes applied different entries at one index").node(by).node(node);
-        evidence.value("index", index).value("first", first).value("second", entry).into()
+        evidence.value("index", index).value("first", first).value("second", second).into()
     }
 }
 

@@ -8,10 +8,11 @@
 //! changed are covered by the equality of replicas.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use super::{Model, ModelAnswer, ModelOp};
 use crate::replicated::{CommandKind, Replica, SessionStatus, StateMachine};
-use seedstorm_base::ids::ClientId;
+use seedstorm_base::ids::{ClientId, NodeId};
 use seedstorm_kv::lookup::Lookup;
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Evidence, NodeView, OpId, Property};
 
@@ -71,8 +72,29 @@ impl<S: Model> ExactlyOnce<S> {
         Step { id, part: None, answer: answer(&mut self.sessions, id, ModelAnswer::<S>::default), next: 0 }
     }
 
+    /// Checks the entries that a node has just applied.
+    #[inline(never)]
+    fn check_entries(
+        &mut self,
+        state: &impl Replica<Machine = S::Machine>,
+        node: NodeId,
+        new: Range<u64>,
+    ) -> Evaluation {
+        let applied = state.applied();
+        self.execute_upto(state, applied);
+        let mut evaluation = Evaluation::Skip;
+        for index in new {
+            match self.check_entry(state, index, applied) {
+                Evaluation::Broken(evidence) => return (*evidence).node(node).into(),
+                Evaluation::Held => evaluation = Evaluation::Held,
+                Evaluation::Skip | Evaluation::Unknown => {}
+            }
+        }
+        evaluation
+    }
+
     /// Compares the expected result of one entry with the state of a node that has applied all entries up to `applied`.
-    #[inline]
+    #[inline(always)]
     fn check_entry(&self, state: &impl Replica<Machine = S::Machine>, index: u64, applied: u64) -> Evaluation {
         let Some(Some(step)) = self.steps.get(index as usize - 1) else { return Evaluation::Skip };
         let broken = |kind: &str| Evidence::new(kind).value("index", index).value("operation", step.id);
@@ -139,15 +161,6 @@ impl<S: Model, P: Replica<Machine = S::Machine>> Property<P> for ExactlyOnce<S> 
         let start = state.compacted_upto();
         let from = if seen.0 == at.life { seen.1.max(start) } else { start };
         *seen = (at.life, applied);
-        self.execute_upto(state, applied);
-        let mut evaluation = Evaluation::Skip;
-        for index in from + 1..applied + 1 {
-            match self.check_entry(state, index, applied) {
-                Evaluation::Broken(evidence) => return (*evidence).node(at.node).into(),
-                Evaluation::Held => evaluation = Evaluation::Held,
-                Evaluation::Skip | Evaluation::Unknown => {}
-            }
-        }
-        evaluation
+        self.check_entries(state, at.node, from + 1..applied + 1)
     }
 }
