@@ -193,7 +193,7 @@ impl<M: StateMachine> Process for Raft<M> {
             Message::PreVoted { term, granted } => self.on_pre_voted(from, term, granted, io),
             Message::RequestVote { term, last, transfer } => self.on_request_vote(from, term, (last, transfer), io),
             Message::Vote { term, granted } => self.on_vote(from, term, granted, io),
-            Message::Append(append) => self.on_append(from, append, io),
+            Message::Append(ref append) => self.on_append(from, append, io),
             Message::Install { term, snapshot, round } => self.on_install(from, term, &snapshot, round, io),
             Message::TimeoutNow { term } => self.on_timeout_now(from, term, io),
             Message::Appended { term, round, outcome } => self.on_appended(from, term, round, outcome, io),

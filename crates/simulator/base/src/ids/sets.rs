@@ -281,12 +281,16 @@ impl Voters {
     /// The nodes in ascending order.
     #[inline]
     pub fn iter(self) -> impl Iterator<Item = NodeId> {
-        let mut rest = self.0;
+        // One half after the other: most sets need only the first, and arithmetic on 128 bits is much slower.
+        let (mut rest, mut upper, mut first) = (self.0 as u64, (self.0 >> 64) as u64, 0);
         std::iter::from_fn(move || {
             if rest == 0 {
-                return None;
+                if upper == 0 {
+                    return None;
+                }
+                (rest, upper, first) = (upper, 0, 64);
             }
-            let node = rest.trailing_zeros();
+            let node = first + rest.trailing_zeros();
             rest &= rest - 1;
             Some(NodeId(node))
         })

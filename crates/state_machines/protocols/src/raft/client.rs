@@ -1,12 +1,12 @@
 //! The path of a client's command: from the leader through the log to the state machine, and the answer (section 8;
 //! thesis 6.3).
 
-use super::Raft;
 use super::bugs::Bug;
 use super::election::Role;
 use super::log::{Command, Index, LogEntry};
 use super::message::Fact;
-use crate::replicated::{Reply, RequestStatus, StateMachine};
+use super::{Raft, RaftConfig};
+use crate::replicated::{Replicated, Reply, RequestStatus, StateMachine};
 use seedstorm_base::ids::OpId;
 use seedstorm_model::process::Io;
 
@@ -59,15 +59,10 @@ impl<M: StateMachine> Raft<M> {
         let (id, answer) = match &*entry.command {
             Command::Client(id, op) | Command::Timed { by: Some((id, op)), .. } => {
                 let config = io.config();
-                let execute = |machine: &mut M| match config.bug {
-                    Some(bug) => machine.apply_with_bug(op, bug),
-                    None => machine.apply(op),
-                };
-                let applies_again = config.injected_bug.is(Bug::NoDedup);
-                let answer = if applies_again {
-                    Some(self.state.execute(*id, execute))
+                let answer = if config.bug.is_some() || config.injected_bug.is(Bug::NoDedup) {
+                    execute_with_bug(&mut self.state, *id, op, config)
                 } else {
-                    self.state.execute_once(*id, execute)
+                    self.state.execute_once(*id, |machine| machine.apply(op))
                 };
                 (id, answer)
             }
@@ -92,5 +87,24 @@ impl<M: StateMachine> Raft<M> {
         if let Some(answer) = answer.filter(|_| leads && entry.term == self.term) {
             io.reply(*id, Reply::Answer(answer.clone()));
         }
+    }
+}
+
+/// Executes a client's command with the injected bug of the machine, or without regard to the client's session.
+#[cold]
+fn execute_with_bug<'a, M: StateMachine>(
+    state: &'a mut Replicated<M>,
+    id: OpId,
+    op: &M::Op,
+    config: &RaftConfig,
+) -> Option<&'a M::Answer> {
+    let execute = |machine: &mut M| match config.bug {
+        Some(bug) => machine.apply_with_bug(op, bug),
+        None => machine.apply(op),
+    };
+    if config.injected_bug.is(Bug::NoDedup) {
+        Some(state.execute(id, execute))
+    } else {
+        state.execute_once(id, execute)
     }
 }

@@ -118,7 +118,7 @@ impl<M: StateMachine> Durable for Disk<M> {
     fn apply(&mut self, write: Write<M>) {
         match write {
             Write::Hard(hard) => self.hard = hard,
-            Write::Append(entries) => entries.iter().for_each(|entry| self.log.push(entry.clone())),
+            Write::Append(entries) => self.log.extend(&entries),
             Write::Truncate(from) => self.log.truncate(from),
             Write::Compact(upto) => self.log.compact(upto),
             Write::Restart(start) => self.log = Log::starting_after(start),

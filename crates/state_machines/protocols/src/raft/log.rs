@@ -203,10 +203,8 @@ impl<E: LogEntry> Log<E> {
     #[must_use]
     #[inline]
     pub fn last(&self) -> Position {
-        self.entries.last().map_or(self.start, |entry| Position {
-            term: entry.term(),
-            index: self.start.index + self.entries.len() as u64,
-        })
+        let term = self.entries.last().map_or(self.start.term, E::term);
+        Position { term, index: self.start.index + self.entries.len() as u64 }
     }
 
     /// The term of the entry at this index. Of the compacted entries, only the last one's term is known.
@@ -227,7 +225,8 @@ impl<E: LogEntry> Log<E> {
     #[must_use]
     #[inline]
     pub fn entry(&self, index: Index) -> Option<&E> {
-        self.entries.get(self.offset(index)?)
+        // The index of a compacted entry wraps around, to beyond the end.
+        self.entries.get(index.wrapping_sub(self.start.index).wrapping_sub(1) as usize)
     }
 
     /// Whether the log is known to have an entry at this position.
@@ -277,6 +276,12 @@ impl<E: LogEntry> Log<E> {
     #[inline]
     pub fn push(&mut self, entry: E) {
         self.entries.push(entry);
+    }
+
+    /// Adds entries at the end.
+    #[inline]
+    pub(super) fn extend(&mut self, entries: &[E]) {
+        self.entries.extend_from_slice(entries);
     }
 
     /// Drops the entry at this index and all later ones.

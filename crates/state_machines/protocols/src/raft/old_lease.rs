@@ -47,7 +47,7 @@ impl OldLease {
 
     /// Sends a message whose answer renews the leader's lease, unless it still waits for the end of an earlier one: a
     /// lease would be of no use then, and the next leader would have to wait for it.
-    #[inline]
+    #[inline(always)]
     pub(super) fn send_renewal<M: StateMachine>(self, to: NodeId, message: Message<M>, io: &mut Io<'_, Raft<M>>) {
         match io.config().waited_out.filter(|_| !self.is_awaited(io)) {
             Some(lasts) => io.send(to, Message::WithLease { lasts, message: message.into() }),

@@ -91,6 +91,7 @@ impl Progress {
     }
 
     /// Whether a message with entries may be sent now.
+    #[inline]
     pub(super) fn may_send(&self) -> bool {
         match &self.state {
             SendState::Probing { under_way } => under_way.is_none(),
@@ -110,6 +111,7 @@ impl Progress {
     }
 
     /// Records that a message with entries up to `last` was sent.
+    #[inline]
     pub(super) fn sent(&mut self, last: Index) {
         match &mut self.state {
             SendState::Probing { under_way } => *under_way = Some(last),
@@ -140,6 +142,7 @@ impl Progress {
     }
 
     /// Records that the follower has all entries up to `index`. Returns whether that was unknown.
+    #[inline]
     pub(super) fn accepted(&mut self, index: Index) -> bool {
         let is_new = index > self.matched;
         if index >= self.matched {

@@ -212,6 +212,11 @@ impl<M: StateMachine> Raft<M> {
             members.voters = members.voters.or(members.learners);
         }
         let missing = usize::from(injected_bug.is(Bug::SmallQuorum));
+        // Most syncs and acknowledgements complete no majority. Counting is much cheaper than sorting.
+        let ahead = leadership.progress.iter().filter(|progress| progress.matched > self.commit).count();
+        if ahead + missing < members.voters.majority() {
+            return;
+        }
         let index = members.quorum_value_without(missing, matched).unwrap_or(0);
         let Some(upto) = self.log.position(index).filter(|_| index > self.commit) else { return };
         if upto.term == self.term || injected_bug.is(Bug::CommitOldTerm) {
@@ -225,7 +230,7 @@ impl<M: StateMachine> Raft<M> {
 
 /// A follower's side.
 impl<M: StateMachine> Raft<M> {
-    pub(super) fn on_append(&mut self, from: NodeId, append: Append<M::Op>, io: &mut Io<'_, Self>) {
+    pub(super) fn on_append(&mut self, from: NodeId, append: &Append<M::Op>, io: &mut Io<'_, Self>) {
         let round = append.round;
         let outcome = if append.term < self.term {
             Outcome::Stale
@@ -244,11 +249,11 @@ impl<M: StateMachine> Raft<M> {
         self.restart_election_timer(io);
     }
 
-    fn accept_entries(&mut self, append: Append<M::Op>, io: &mut Io<'_, Self>) -> Outcome {
+    fn accept_entries(&mut self, append: &Append<M::Op>, io: &mut Io<'_, Self>) -> Outcome {
         let prev = append.prev;
         // Injected bugs can look like lost entries, and must not be covered up.
         if io.config().expects_losses && io.config().injected_bug.0.is_none() {
-            self.undo_lost_entries(&append, io);
+            self.undo_lost_entries(append, io);
         }
         if !self.log.agrees(prev) {
             return Outcome::Conflicts { at: prev.index, hint: self.log.last_up_to(prev.index, prev.term) };
@@ -280,8 +285,8 @@ impl<M: StateMachine> Raft<M> {
             }
         }
         let new = if known == 0 { Rc::clone(entries) } else { Rc::from(&entries[known..]) };
+        self.log.extend(&new);
         for (index, entry) in (from..).zip(new.iter()) {
-            self.log.push(entry.clone());
             if let Some(membership) = entry.command.membership() {
                 self.members.push(index, membership);
             }
