@@ -19,7 +19,7 @@
 //! - the `slab`, which owns the payloads, so that the other three move only small keys.
 //!
 //! With a dozen events or fewer there is no ring: one bucket spans all time, all events are in the run, and a push is
-//! one step of insertion sort. At that size nothing is faster.
+//! one pass over it. At that size nothing is faster.
 //!
 //! # Automatic tuning
 //!
