@@ -44,6 +44,8 @@ fn choices_of_a_bug_hunt_give_way_to_a_setting_but_those_of_a_file_do_not() {
         let said = lab.run(&["run", protocol, "--set", setting]);
         assert!(said.code == 0 && said.err.contains("to fit the given settings"), "{}", said.err);
     }
+    let said = lab.run(&["run", "raft", "--set", "crashes=20", "--set", "repair=5s", "--set", "faults.crash.per=node"]);
+    assert!(said.err.contains("faults.crash.who has its default"), "{}", said.err);
     lab.write("own.json", r#"{ "seedstorm": 1, "protocol": "raft", "params": { "election_timeout": ["30ms", "90ms"], "heartbeat": "8ms" } }"#);
     let said = lab.run(&["run", "own.json", "--set", "interval=50ms"]);
     let names_both = said.err.contains("with --set interval=50ms") && said.err.contains("election timeout (30ms)");

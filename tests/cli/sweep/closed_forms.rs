@@ -35,6 +35,8 @@ fn a_crash_is_detected_after_the_shift_and_half_an_interval() {
     let (results, text, _) = swept("heartbeat --vary crashes=10,20");
     assert_agrees(&results, "detection_time.p50", &[0.35, 0.35]);
     assert!(text.contains("2 points compared with the median time to detect a crash"), "{text}");
+    let (results, ..) = swept("heartbeat --vary faults.kill.every=3s --seeds 100");
+    assert_agrees(&results, "detection_time.p50", &[0.35]);
     let (results, ..) = swept("heartbeat --vary interval=100ms,500ms --seeds 50");
     assert_agrees(&results, "detection_time.p50", &[0.35, 0.55]);
 }

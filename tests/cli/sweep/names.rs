@@ -51,6 +51,7 @@ fn guessed_names_lead_to_the_right_ones() {
         ("run paxos --set quorum=2", "there is --bug half-quorum; the protocol has params.backoff"),
         ("gate raft --bug double-vote", "--bug vote-amnesia (a node does not write its vote"),
         ("gate raft --faults crash,partition", "gate raft --set crashes=10 --set partitions=10`"),
+        ("sweep raft loss=0%..30%", "write --vary"),
         ("compare raft paxos", "sweep raft paxos`"),
         ("explore two-phase-commit --set nodes=2", "with --set nodes=2: at least one coordinator"),
     ] {
@@ -70,4 +71,11 @@ fn another_metric_is_drawn_from_the_stored_results() {
     assert!(lab.path("reports/raft-loss/majority_up.svg").is_file());
     let now = lab.json("reports/raft-loss/cells.json");
     assert_eq!((&now["cells"], &now["design"]), (&stored["cells"], &stored["design"]));
+}
+
+#[test]
+fn all_cells_get_the_repair_time_that_fits_the_highest_rate() {
+    let (results, ..) = swept("raft --vary crashes=200,600 --set run_for=1s --metric majority_up --seeds 1");
+    let down = |cell| results.header.design.scenario(cell).unwrap().value()["faults"]["crash"]["down"].to_string();
+    assert_eq!([0, 1].map(down), [r#"["0ms","500ms"]"#; 2]);
 }

@@ -52,7 +52,6 @@ pub(crate) fn apply(scenario: &mut Value, changes: &Changes<'_>, crashes: Crashe
         changes.iter().filter_map(|&(name, value)| Some((PlainFault::named(name)?, value.clone()))).collect();
     let mut plain = plain_faults::take_stated(scenario).map_err(|error| error.to_string())?;
     plain.retain(|(fault, _)| changes.iter().all(|(name, _)| path_of(name) != fault.path()));
-    let states_crashes = !scenario["faults"]["crash"]["every"].is_null();
     drop_schedules(scenario, &given);
 
     // The protocol decides what other names mean, and a node's own setting starts from the shared one.
@@ -73,8 +72,8 @@ pub(crate) fn apply(scenario: &mut Value, changes: &Changes<'_>, crashes: Crashe
     }
     plain.extend(given);
     let has_rate = plain.iter().any(|(fault, _)| *fault == PlainFault::Crashes);
-    if crashes == Crashes::Independent && (has_rate || !states_crashes && scenario["faults"]["crash"].is_object()) {
-        make_independent(&mut scenario["faults"]["crash"], has_rate);
+    if crashes == Crashes::Independent {
+        make_independent(scenario, has_rate);
     }
     for (fault, value) in plain {
         notes.extend(fault.apply(scenario, &value).map_err(|why| format!("{}: {why}", fault.name()))?);
@@ -93,19 +92,28 @@ fn drop_schedules(scenario: &mut Value, rates: &[(PlainFault, Value)]) {
     }
 }
 
-/// Lets crashes come at random times, unless they say otherwise. By default, half of them would wait for the node's
-/// next event, such as its heartbeat. With a rate, each node that a crash may choose gets a sequence of its own.
-fn make_independent(crash: &mut Value, has_rate: bool) {
-    if !crash.is_object() || crash.get("one_of").is_some() {
-        *crash = serde_json::json!({});
+/// Lets crashes and kills come at random times, unless they say otherwise. By default, half of them would wait for the
+/// node's next event, such as its heartbeat. With a rate, each node that a crash may choose gets a sequence of its own.
+fn make_independent(scenario: &mut Value, has_rate: bool) {
+    let is_plain = |fault: &Value| fault.is_object() && fault.get("one_of").is_none();
+    if has_rate && (scenario["faults"].is_null() || scenario["faults"].is_object()) {
+        let crash = &mut scenario["faults"]["crash"];
+        if !is_plain(crash) {
+            *crash = serde_json::json!({});
+        }
+        let target = seedstorm_base::json::from_value(&crash["who"]);
+        let hits_one =
+            crash["who"].is_null() || matches!(target, Ok(Target::Any | Target::Group(_) | Target::Groups(_)));
+        if hits_one && crash["per"].is_null() {
+            crash["per"] = "spread".into();
+        }
     }
-    let target = seedstorm_base::json::from_value(&crash["who"]);
-    let hits_one = crash["who"].is_null() || matches!(target, Ok(Target::Any | Target::Group(_) | Target::Groups(_)));
-    if crash["strike"].is_null() {
-        crash["strike"] = "between".into();
-    }
-    if has_rate && hits_one && crash["per"].is_null() {
-        crash["per"] = "spread".into();
+    for kind in ["/faults/crash", "/faults/kill"] {
+        // A fault that waits for a trigger is meant to hit an event.
+        let is_random = |fault: &&mut Value| is_plain(fault) && fault["strike"].is_null() && fault["after"].is_null();
+        if let Some(fault) = scenario.pointer_mut(kind).filter(is_random) {
+            fault["strike"] = "between".into();
+        }
     }
 }
 
@@ -144,6 +152,16 @@ pub(crate) fn exempt_from_swarm(scenario: &mut Value, changes: &Changes<'_>) {
         exempt.extend(stated.filter_map(Value::as_str).map(str::to_owned));
         scenario["faults"]["swarm_except"] = exempt.into_iter().collect();
     }
+}
+
+/// Says so if `crashes=0` leaves other faults that stop nodes.
+pub(crate) fn remaining_crashes(scenario: &Value, changes: &Changes<'_>) -> Option<String> {
+    let mut kinds = random_faults(scenario);
+    kinds.retain(|kind| ["kill", "power", "wipe", "damage", "sync_fail"].contains(kind));
+    let options: Vec<String> = kinds.iter().map(|kind| format!("--set faults.{kind}.every=never")).collect();
+    let has_none = changes.iter().any(|&(name, value)| name == PlainFault::Crashes.name() && *value == 0);
+    (has_none && !kinds.is_empty())
+        .then(|| format!("other faults of the scenario still stop nodes; {} turns them off", options.join(" ")))
 }
 
 /// Says so if this setting makes a fault so rare that most runs of the scenario do not have it.

@@ -62,6 +62,10 @@ pub(super) fn with_right_command(mut error: clap::Error, words: &[OsString], run
         ErrorKind::InvalidValue | ErrorKind::ValueValidation => {
             guessed_options::meant(words, runners).filter(|meant| meant.starts_with(word)).map(question)
         }
+        ErrorKind::MissingRequiredArgument if words.iter().any(|word| word == "--at") => Some(
+            "--at is for programs; `--until 3s --node n1` shows a node at a time, and `--node n1` at the violation"
+                .to_owned(),
+        ),
         _ => None,
     };
     if let Some(tip) = tip {

@@ -15,8 +15,8 @@ impl FaultLevelArgs {
     pub(crate) fn apply(&self, document: &mut Document) -> Result<(), ScenarioError> {
         let Some(level) = &self.level else { return Ok(()) };
         if !stored::is_application(document) {
-            let message = "--faults is only for Compose files and the protocol program; give rates instead, as in \
-                --set crashes=30 --set partitions=30 --set loss=10%";
+            let message = "--faults is only for Compose files and the protocol program; omit it, because a built-in \
+                scenario has its own mixture of faults, or add one as in --set loss=10%";
             return Err(document.add_place(ScenarioError::new("protocol", message)));
         }
         stored::set_fault_level(document, parse_settings(&level.as_str().into(), "--faults")?);

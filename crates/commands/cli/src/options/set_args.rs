@@ -85,6 +85,7 @@ impl SetArgs {
         notes.extend(settings::apply(scenario, &changes, Crashes::OneAtATime).map_err(|why| refusal(&why))?);
         settings::exempt_from_swarm(scenario, &changes);
         notes.extend(changes.iter().filter_map(|(name, value)| settings::too_rare(scenario, name, value)));
+        notes.extend(settings::remaining_crashes(scenario, &changes));
         if has_implicit_level(scenario) && self.set.iter().any(|it| PlainFault::named(&it.name).is_some()) {
             scenario["params"]["fault_level"] = json::to_value(&FaultLevel::None);
             notes.push("the faults of --set replace the application's default faults".to_owned());

@@ -105,25 +105,30 @@ impl Conflict<'_> {
         self.is_absent_from(&timed).then(|| (timed, format!("{path} is {value}, {REASON}")))
     }
 
-    /// Gives the setting that the error names its default, or else a time near a given one, as the longest
-    /// backoff of Paxos needs. A high rate of faults may need their default duration.
+    /// Gives the setting that the error names its default, or else a value near a given one, as the longest backoff of
+    /// Paxos and the copies of a ring need. A rate of faults may need their default duration and target instead.
     fn other_value(&self) -> Option<(Value, String)> {
-        let rates = self.changes.iter().filter_map(|(name, _)| PlainFault::named(name)?.duration_path());
-        let paths = rates.chain(self.error.path.starts_with("params.").then_some(&*self.error.path));
+        let rates = self.changes.iter().filter_map(|(name, _)| PlainFault::named(name));
+        let of_rate =
+            |fault: PlainFault| Some([fault.duration_path()?.to_owned(), format!("faults.{}.who", fault.kind())]);
+        let is_setting = self.error.path.starts_with("params.") || self.error.path.ends_with(".aimed");
+        let paths: Vec<String> =
+            rates.filter_map(of_rate).flatten().chain(is_setting.then(|| self.error.path.clone())).collect();
         let longest = self.changes.iter().filter_map(|(_, value)| value.as_str()?.parse::<Span>().ok()).max();
         let near = |time: Span| [1, 3, 10, 30].map(|factor| [time.times(factor), rounded_down(time.0 / factor)]);
-        let times = longest.into_iter().flat_map(near).flatten().map(|time| Some(json!(time)));
-        let values: Vec<Option<Value>> = [None].into_iter().chain(times).collect();
-        paths.filter(|path| !self.is_given(path)).find_map(|path| {
+        let times = longest.into_iter().flat_map(near).flatten().map(|time| json!(time));
+        let nodes = self.changes.iter().filter(|(name, _)| *name == "nodes").filter_map(|(_, count)| count.as_u64());
+        let others: Vec<Value> = times.chain(nodes.min().map(Value::from)).collect();
+        paths.iter().filter(|path| !self.is_given(path)).find_map(|path| {
+            let values = others.iter().filter(|_| path.starts_with("params.")).map(Some);
             let (section, field) = path.rsplit_once('.')?;
-            values.iter().find_map(|value| {
+            [None].into_iter().chain(values).find_map(|value| {
                 let mut changed = self.scenario.clone();
                 match value {
                     Some(value) => set(&mut changed, path, value.clone()).ok()?,
                     None => drop(changed.pointer_mut(&pointer(section))?.as_object_mut()?.remove(field)?),
                 }
-                let what =
-                    value.as_ref().map_or_else(|| "has its default".to_owned(), |it| format!("is {}", text_of(it)));
+                let what = value.map_or_else(|| "has its default".to_owned(), |it| format!("is {}", text_of(it)));
                 self.is_absent_from(&changed).then(|| (changed, format!("{path} {what}, {REASON}")))
             })
         })

@@ -16,6 +16,9 @@ pub(crate) const TIMEOUT: &str = "timeout";
 /// All short names of settings.
 pub(crate) const SHORT_NAMES: [&str; 3] = [INTERVAL, TIMEOUT, REPAIR];
 
+/// In [`TIMINGS`], stands for a time that a protocol does not have.
+const NONE: &str = "";
+
 /// The settings that `interval` and `timeout` stand for, by protocol. Any other protocol may have settings with these
 /// very names.
 const TIMINGS: [(&str, &str, &str); 10] = [
@@ -25,8 +28,8 @@ const TIMINGS: [(&str, &str, &str); 10] = [
     ("primary_backup", "params.heartbeat", "params.timeout"),
     ("raft", "params.heartbeat", "params.election_timeout"),
     ("ring", "params.keep_alive", "params.ttl"),
-    ("rumor", "params.round", "params.timeout"),
-    ("service", "params.interval", "params.patience"),
+    ("rumor", "params.round", NONE),
+    ("service", NONE, "params.patience"),
     ("three_phase", "params.retry", "params.timeout"),
     ("two_phase", "params.retry", "params.timeout"),
 ];
@@ -59,6 +62,7 @@ pub(crate) fn paths(scenario: &Value, name: &str) -> Vec<String> {
             paths.dedup();
             paths
         }
+        (INTERVAL, Some(&(_, NONE, _))) | (TIMEOUT, Some(&(_, _, NONE))) => Vec::new(),
         (INTERVAL, Some((_, path, _))) | (TIMEOUT, Some((_, _, path))) => vec![(*path).to_owned()],
         (INTERVAL | TIMEOUT, None) => vec![format!("params.{name}")],
         _ => Vec::new(),
@@ -93,6 +97,12 @@ pub(super) fn set(scenario: &mut Value, name: &str, value: &Value) -> Result<Opt
             }
         }
         return Ok(Some(note));
+    }
+    if paths.is_empty() {
+        return Err(format!(
+            "{name}: the protocol {} has none; `list protocols` shows its settings",
+            protocol(scenario)
+        ));
     }
     for path in &paths {
         set_in_alternatives(scenario, path, &long_form(scenario, path, value))?;

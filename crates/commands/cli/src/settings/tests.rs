@@ -180,3 +180,16 @@ fn only_what_seedstorm_has_chosen_gives_way() {
     assert_eq!(adapted(json!({}), false, interval("1s")), (json!(["3s", "6s"]), true));
     assert_eq!(adapted(json!({}), true, json!({ "interval": "1s", "timeout": "1s" })), (Value::Null, false));
 }
+
+#[test]
+fn each_short_name_of_a_built_in_protocol_is_a_setting_or_is_refused() {
+    let mut missing = Vec::new();
+    for (runner, name) in BUILT_IN.iter().flat_map(|runner| [INTERVAL, TIMEOUT].map(|name| (runner, name))) {
+        let own = KnownPaths::of(&[*runner]);
+        let paths = short_names::paths(&json!({ "protocol": runner.name() }), name);
+        assert!(paths.iter().all(|path| own.check(&Value::Null, path).is_ok()), "{}: {paths:?}", runner.name());
+        missing.extend(paths.is_empty().then_some((runner.name(), name)));
+    }
+    missing.sort_unstable();
+    assert_eq!(missing, [("rumor", TIMEOUT), ("service", INTERVAL)]);
+}

@@ -5,7 +5,7 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 use super::design::Design;
-use crate::settings::{self, INTERVAL, PlainFault, REPAIR, REPAIR_PATH, SHORT_NAMES, TIMEOUT, given_times};
+use crate::settings::{self, INTERVAL, PlainFault, REPAIR_PATH, SHORT_NAMES, TIMEOUT, given_times};
 use seedstorm_base::distribution::Distribution;
 use seedstorm_base::json;
 use seedstorm_base::time::Span;
@@ -24,6 +24,12 @@ const USUAL_REPAIR: Span = Span::secs(1);
 /// A run lasts for this many repair times. All nodes are up when it begins, so that in a run of two repair times a
 /// majority would be up far more often than in the long run.
 const REPAIRS_PER_RUN: u64 = 40;
+
+/// The longest run that seedstorm chooses. It takes 120 times as long as a usual one.
+const LONGEST_RUN: Span = Span::secs(1_200);
+
+/// The number of transfers in a run of a commit protocol, and of its clients. Each client lengthens the liveness phase.
+const TRANSFERS: u64 = 50;
 
 /// A crashed node stays down for this many of the longest interval or timeout of a failure detector. Otherwise the
 /// slowest detections would be missing from the detection time, because the node is back before.
@@ -45,7 +51,8 @@ pub(super) fn scenario(protocol: &str) -> Result<Value, ScenarioError> {
     if ["two_phase", "three_phase"].contains(&protocol) {
         // Under message loss, a transfer takes many attempts. With few clients, the next transfers would queue up
         // behind it, and with few accounts they would wait for its locks. The curves would show that overload.
-        scenario["workload"]["clients"] = scenario["workload"]["ops"].clone();
+        scenario["workload"]["clients"] = TRANSFERS.into();
+        scenario["workload"]["ops"] = TRANSFERS.into();
         scenario["workload"]["accounts"] = 60_000.into();
     }
     Ok(scenario)
@@ -80,7 +87,6 @@ impl Design {
                 }
             }
         }
-        self.independent_crashes = self.has_crashes_to_spread();
         notes
     }
 }
@@ -92,12 +98,15 @@ fn fit(scenario: &mut Value, changes: &settings::Changes<'_>, varies_timing: boo
     let mut repair = repairs.map(|repair| repair.mean()).max();
     let rates = changes.iter().filter(|(name, _)| *name == PlainFault::Crashes.name());
     let highest_rate = rates.filter_map(|(_, rate)| rate.as_f64()).reduce(f64::max);
-    let has_repair = changes.iter().any(|(name, _)| *name == REPAIR);
+    let has_repair = values(REPAIR_PATH).next().is_some();
     let states_rate = changes.iter().any(|(name, _)| settings::path_of(name) == PlainFault::Crashes.path());
-    let gets_crashes = !states_rate && (has_repair || varies_timing && !changes.iter().any(|(name, _)| is_fault(name)));
+    // A failure detector trades its mistakes against its detection time, which needs crashes whatever else goes wrong.
+    let is_detector = scenario["protocol"] == "heartbeat";
+    let needs_crashes = is_detector || !changes.iter().any(|(name, _)| is_fault(name));
+    let gets_crashes = !states_rate && (has_repair || varies_timing && needs_crashes);
     let mut notes = Vec::new();
 
-    let detects = scenario["protocol"] == "heartbeat" && (gets_crashes || highest_rate.is_some());
+    let detects = is_detector && (gets_crashes || highest_rate.is_some());
     let times = [INTERVAL, TIMEOUT].map(|name| given_times(scenario, name, changes)).concat();
     if let Some(longest) = times.into_iter().max().filter(|_| detects && repair.is_none()) {
         // On average, at most one node is down.
@@ -113,13 +122,28 @@ fn fit(scenario: &mut Value, changes: &settings::Changes<'_>, varies_timing: boo
         scenario["faults"][PlainFault::Crashes.name()] = settings::parse_value(&rate.to_string()).unwrap_or_default();
         notes.push(format!("nodes crash {rate} times a minute; --set crashes=N changes that"));
     }
-    if let Some(repair) = repair.filter(|&repair| repair > USUAL_REPAIR && values("run_for").next().is_none()) {
-        let run_for = repair.times(REPAIRS_PER_RUN);
-        scenario["run_for"] = json!(run_for);
-        if let Some(ops) = scenario.pointer_mut("/workload/ops") {
-            *ops = ops.as_u64().unwrap_or_default().saturating_mul(run_for.0 / USUAL_RUN.0).into();
-        }
-        notes.push(format!("a run lasts {run_for}, so that it has many repairs; --set run_for=TIME changes that"));
+    let is_long = |repair: &Span| *repair > USUAL_REPAIR && highest_rate != Some(0.0);
+    if let Some(repair) = repair.filter(is_long).filter(|_| values("run_for").next().is_none()) {
+        notes.push(lengthen(scenario, repair));
     }
     notes
+}
+
+/// Makes a run long enough for this repair time, and says so.
+fn lengthen(scenario: &mut Value, repair: Span) -> String {
+    let needed = repair.times(REPAIRS_PER_RUN);
+    let run_for = needed.min(LONGEST_RUN);
+    scenario["run_for"] = json!(run_for);
+    // The load keeps its rate, unless each operation has a client of its own.
+    let workload = &scenario["workload"];
+    if let Some(ops) = workload["ops"].as_u64().filter(|&ops| workload["clients"] != ops) {
+        scenario["workload"]["ops"] = ops.saturating_mul(run_for.0 / USUAL_RUN.0).into();
+    }
+    if needed > run_for {
+        format!(
+            "a run lasts {run_for} and begins with all nodes up, which flatters long repairs; use --set run_for={needed}"
+        )
+    } else {
+        format!("a run lasts {run_for}, so that it has many repairs; --set run_for=TIME changes that")
+    }
 }

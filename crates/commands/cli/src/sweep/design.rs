@@ -34,8 +34,8 @@ pub struct Design {
     /// The scenarios that take its place in the cells of other protocols, by protocol.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub scenarios: BTreeMap<String, Value>,
-    /// Whether the crashes that the axes cause come at random times and independently for each node. In the sweeps of
-    /// version 0.6, they come one at a time.
+    /// Whether crashes come at random times, and those of a rate independently for each node. In the sweeps of version
+    /// 0.6, they come one at a time, and often at a node's next event.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub independent_crashes: bool,
     /// The axes of the grid.
@@ -92,7 +92,9 @@ impl Design {
     /// # Errors
     /// The file or a setting is invalid.
     pub fn load(path: &Path, overrides: SweepOverrides) -> Result<Self, ScenarioError> {
-        Self::load_only(path, overrides, &[], &|_| ())
+        let mut design = Self::load_only(path, overrides, &[], &|_| ())?;
+        design.choose_crash_schedule();
+        Ok(design)
     }
 
     /// As [`load`](Self::load), with the services of `--only`. `note` gets the notes about a Compose file.
@@ -162,7 +164,6 @@ impl Design {
             fields.insert("bug".to_owned(), bug.into());
         }
         design.exempt_from_swarm();
-        design.independent_crashes = design.has_crashes_to_spread();
         // The variables of an application are known only when its traffic is measured.
         if !is_application(&design.scenario) {
             design.name_faults(&BTreeSet::new())?;
@@ -256,7 +257,7 @@ impl Design {
             }
             let check = |scenario: &Value| {
                 let (scenario, scenarios, vary) = (scenario.clone(), BTreeMap::new(), vary.clone());
-                Self { scenario, scenarios, vary, ..stated.clone() }.check_cells(runners)
+                Self { scenario, scenarios, vary, independent_crashes: true, ..stated.clone() }.check_cells(runners)
             };
             notes.extend(settings::give_way(scenario, is_built_in, &changes, &check));
         }

@@ -2,12 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::axis::Axis;
 use super::design::Design;
 use crate::settings::{self, PlainFault};
+use seedstorm_base::time::Span;
 use seedstorm_kernel::scenario::ScenarioError;
+use seedstorm_kernel::scenario::setting::{get, set};
 
 /// The axes of a sweep that names none.
 const IN_TURN: [&str; 4] =
@@ -35,16 +37,47 @@ impl Design {
             }
         }
         self.exempt_from_swarm();
-        self.independent_crashes = self.has_crashes_to_spread();
         self.name_faults(&BTreeSet::new())
     }
 
-    /// Returns whether [`independent_crashes`](Self::independent_crashes) can matter: an axis changes crashes, or the
-    /// scenario has a rate of them.
-    pub(super) fn has_crashes_to_spread(&self) -> bool {
-        let is_of_crashes = |name| settings::fault_kind(settings::path_of(name)) == Some(PlainFault::Crashes.kind());
-        let has_rate = !self.scenario["faults"][PlainFault::Crashes.name()].is_null();
-        has_rate || self.vary.iter().flat_map(Axis::paths).any(is_of_crashes)
+    /// The scenarios of the first and the last cells, which are all cells unless the grid is large.
+    fn some_scenarios(&self) -> impl Iterator<Item = Option<Value>> {
+        const EACH_END: usize = 500;
+        let cells = self.cells().unwrap_or(0);
+        let numbers = (0..cells.min(EACH_END)).chain(cells.saturating_sub(EACH_END).max(EACH_END)..cells);
+        numbers.map(|cell| Some(self.scenario(cell).ok()?.value().clone()))
+    }
+
+    /// Lets crashes come at random times and independently. A design in which that changes nothing stays equal to those
+    /// that version 0.6 has stored.
+    pub(crate) fn choose_crash_schedule(&mut self) {
+        let with = |independent_crashes| Self { independent_crashes, ..self.clone() };
+        self.independent_crashes = with(true).some_scenarios().ne(with(false).some_scenarios());
+    }
+
+    /// A high rate shortens the default duration of its faults. This gives all cells the shortest of these durations,
+    /// so that they differ only in what their labels say. Returns a sentence for each such choice.
+    pub(crate) fn share_default_durations(&mut self) -> Vec<String> {
+        let mut notes = Vec::new();
+        for fault in PlainFault::ALL {
+            let paths = || self.vary.iter().flat_map(Axis::paths).map(settings::path_of);
+            let Some(path) = fault.duration_path().filter(|&path| paths().all(|varied| !path.starts_with(varied)))
+            else {
+                continue;
+            };
+            let longest = |scenario: Option<Value>| get(&scenario?, path)?.get(1)?.as_str()?.parse::<Span>().ok();
+            let all: BTreeSet<Span> = self.some_scenarios().filter_map(longest).collect();
+            let is_default = paths().any(|varied| varied == fault.path()) && get(&self.scenario, path).is_none();
+            if let Some(shortest) = all.first().filter(|_| is_default && all.len() > 1) {
+                let lasts = json!(["0ms", shortest]);
+                notes.push(format!("{path} is {lasts} in all cells, so that the highest rate fits"));
+                for scenario in self.scenarios.values_mut().chain([&mut self.scenario]) {
+                    // The cells that were built show that the section can be set.
+                    let _ = set(scenario, path, lasts.clone());
+                }
+            }
+        }
+        notes
     }
 
     /// Makes each cell run what its label says.

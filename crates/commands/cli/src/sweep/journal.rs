@@ -13,7 +13,6 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::cell::Cell;
-use super::design::Design;
 use super::results::{Header, Results};
 use super::sample::{Metric, Sample};
 use seedstorm_base::atomic_file::write_atomically;
@@ -172,10 +171,10 @@ fn open_lines<T: DeserializeOwned>(path: &Path) -> io::Result<(File, Vec<T>)> {
     Ok((file, lines))
 }
 
-/// Returns the design of the sweep that was begun or finished in this directory, if there is one.
-pub(crate) fn stored_design(folder: &Path) -> Option<Design> {
+/// Returns the header of the sweep that was begun or finished in this directory, if there is one.
+pub(crate) fn stored_header(folder: &Path) -> Option<Header> {
     let begun = load_header(&folder.join(PROGRESS_DIR).join("sweep.json")).ok().flatten();
-    begun.or_else(|| Some(Results::load(&folder.join(CELLS)).ok()?.header)).map(|header| header.design)
+    begun.or_else(|| Some(Results::load(&folder.join(CELLS)).ok()?.header))
 }
 
 /// Returns whether this sweep was begun in this directory by a version whose figures have been corrected since.

@@ -24,9 +24,9 @@ const REDEFINED: [(&str, &str); 5] = [
     ("forced_writes_per_command", "forced writes per command: records whose sync a node waited for"),
 ];
 
-/// Other words for our metrics. Clients send at a fixed rate, so the throughput is that rate times the availability.
+/// Other words for our metrics.
 const OTHER_NAMES: [(&str, &[&str]); 5] = [
-    ("availability", &["throughput", "goodput", "success_rate"]),
+    ("availability", &["goodput", "success_rate"]),
     ("committed", &["commits", "commit_rate"]),
     ("leader_changes", &["elections"]),
     ("mistakes", &["false_positives", "false_suspicions"]),
@@ -132,6 +132,12 @@ impl KnownMetrics {
         }
         let known: BTreeSet<&str> = self.metrics.iter().map(|(known, _)| known.name.as_str()).collect();
         let what = format!("no protocol of this sweep measures {name:?}");
+        if name == "throughput" && known.contains("availability") {
+            let how = "to find the highest load that they are served at, use --vary workload.ops=100..6400*4";
+            return Err(format!(
+                "{what}, because clients send at a fixed rate; {how} --metric availability,latency.p99"
+            ));
+        }
         let other = OTHER_NAMES.iter().find(|(ours, others)| others.contains(&name) && known.contains(metric_of(ours)));
         let part = name.rsplit(['_', '-']).next().filter(|part| ["p50", "p90", "p95", "p99", "p999"].contains(part));
         match other.map(|(ours, _)| (*ours).to_owned()).or(part.map(|part| format!("latency.{part}"))) {

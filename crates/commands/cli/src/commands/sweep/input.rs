@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::Args;
 use crate::sweep::axis::Axis;
-use crate::sweep::journal::{CELLS, stored_design};
+use crate::sweep::journal::{CELLS, stored_header};
 use crate::sweep::{Design, Header, Results, SweepOverrides};
 use crate::terminal::console::Console;
 use crate::terminal::error::CliError;
@@ -71,6 +71,8 @@ impl Args {
         if design.scenario["protocol"] != PROTOCOL {
             notes.extend(design.resolve_conflicts(file.as_deref().and_then(shipped::scenario).is_some(), runners));
         }
+        design.choose_crash_schedule();
+        notes.extend(design.share_default_durations());
         if !self.keep_stored_runs(&mut design, console) {
             notes.iter().for_each(|note| console.print_note(note));
         }
@@ -91,6 +93,12 @@ impl Args {
         let mut seen = Vec::new();
         for file in self.file.iter().chain(&self.others) {
             let Some(protocol) = shipped::protocol(file) else {
+                if let Some(setting) = file.to_str().filter(|word| word.contains('=')) {
+                    return Err(CliError::input(format!(
+                        "{setting}: this is no file; write --vary {}",
+                        quote(setting)
+                    )));
+                }
                 shipped::load(file)?;
                 let advice = "only protocols can be compared, as in `sweep raft paxos 2pc`; sweep one file at a time";
                 return Err(CliError::input(format!("{}: {advice}", file.display())));
@@ -120,17 +128,27 @@ impl Args {
     /// measured with. Returns whether the design has got the stored scenario.
     fn keep_stored_runs(&self, design: &mut Design, console: &Console) -> bool {
         let (place, stored) = match &self.baseline {
-            Some(file) => (file.clone(), Results::load(file).ok().map(|results| results.header.design)),
-            None => (self.folder(design), stored_design(&self.folder(design)).filter(|_| !self.force)),
+            Some(file) => (file.clone(), Results::load(file).ok().map(|results| results.header)),
+            None => (self.folder(design), stored_header(&self.folder(design)).filter(|_| !self.force)),
         };
-        let Some(stored) = stored.filter(|stored| stored.vary == design.vary) else { return false };
+        let Some(Header { design: stored, metrics_edition, .. }) = stored else { return false };
         let note = |what: &str| {
             let advice = "to measure anew, use --force without --baseline";
             console.print_note(&format!("{}: {what}; {advice}", place.display()));
         };
+        if metrics_edition == 0 && self.is_earlier_built_in(design, &stored) {
+            note("these results have an earlier form of this built-in sweep, which is used");
+            let count = self.seeds.unwrap_or(stored.seeds[1] - stored.seeds[0]);
+            let seeds = [self.from, self.from.saturating_add(count)];
+            *design = Design { seeds, metrics: design.metrics.clone(), precision: design.precision.clone(), ..stored };
+            return true;
+        }
+        if stored.vary != design.vary {
+            return false;
+        }
         if design.independent_crashes && !stored.independent_crashes {
             design.independent_crashes = false;
-            note("crashes keep the schedule of these results, in which they were not independent");
+            note("crashes keep the schedule of these results: one at a time, and often at a node's next event");
         }
         let mut scaled = design.scenario.clone();
         scaled.get_mut("faults").and_then(Value::as_object_mut).and_then(|faults| faults.remove("swarm_except"));
@@ -146,6 +164,17 @@ impl Args {
         note(&format!("the scenario of these results is used, {what}"));
         (design.scenario, design.scenarios) = (stored.scenario, stored.scenarios);
         true
+    }
+
+    /// Whether a stored design is that of this built-in sweep and these options, from before the sweep was changed.
+    fn is_earlier_built_in(&self, design: &Design, stored: &Design) -> bool {
+        let names = |design: &Design| Vec::from_iter(design.vary.iter().map(|axis| axis.name.clone()));
+        let is_given = |axis: &&Axis| self.axes().iter().any(|given| given.name == axis.name);
+        let has_options = design.vary.iter().filter(is_given).all(|axis| stored.vary.contains(axis));
+        let is_built_in = self.file.as_deref().and_then(shipped::scenario).is_some() && !design.about.is_empty();
+        let is_same_sweep = stored.about == design.about && names(stored) == names(design) && has_options;
+        let is_same_bug = stored.scenario["bug"] == design.scenario["bug"];
+        is_built_in && is_same_sweep && is_same_bug && stored.scenario != design.scenario
     }
 
     fn load(&self, note: &dyn Fn(&str)) -> Result<Design, Vec<ScenarioError>> {

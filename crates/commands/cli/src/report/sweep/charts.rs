@@ -25,7 +25,7 @@ use seedstorm_base::suggest::unknown_name;
 use seedstorm_campaign::application_grid::condition;
 use seedstorm_campaign::runner::Runner;
 pub use selection::chart_specs;
-pub(super) use selection::{FEATURED, featured_and_rest, headlines, misleading_uptime, rank};
+pub(super) use selection::{FEATURED, MAIN_RANK_MAX, featured_and_rest, headlines, misleading_uptime, rank};
 
 /// A point with its measured and its predicted value.
 #[derive(Clone, Debug, PartialEq, Serialize)]

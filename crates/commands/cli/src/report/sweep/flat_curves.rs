@@ -58,6 +58,12 @@ pub(super) fn notes(results: &Results) -> Vec<String> {
         let why = "it counts only the waits for a repair, and not operations that are lost, slow or aborted";
         notes.push(format!("uptime is far above availability in some cells: {why}"));
     }
+    let compared = design.vary.iter().filter(|axis| axis.name == "protocol" && axis.points.len() > 1);
+    if compared.flat_map(|axis| &axis.points).any(|point| point.set.get("protocol").is_some_and(|it| it == "paxos")) {
+        notes.push(
+            "paxos decides only once, and then repeats that value; multi_paxos keeps a log, as raft does".to_owned(),
+        );
+    }
     let axes = || design.vary.iter().enumerate().filter(|(_, axis)| axis.points.len() > 1 && axis.unit != Unit::Names);
     for figure in headlines(results) {
         let mut by_reason: Vec<(bool, String, Vec<&str>)> = Vec::new();

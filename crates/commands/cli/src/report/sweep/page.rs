@@ -303,7 +303,9 @@ fn question(design: &Design) -> (String, String) {
 }
 
 fn with_protocol(design: &Design, text: String) -> String {
-    protocol(design).map_or(text.clone(), |protocol| format!("{protocol}: {text}"))
+    let compares = design.vary.iter().any(|axis| axis.name == "protocol" && axis.points.len() > 1);
+    let subject = protocol(design).or(compares.then_some("Several protocols"));
+    subject.map_or(text.clone(), |subject| format!("{subject}: {text}"))
 }
 
 /// Joins names as in a sentence.

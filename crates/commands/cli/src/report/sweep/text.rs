@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use super::application::{cell_columns, cell_labels, cell_name, grid_text, notes, part_name};
-use super::charts::{TheoryComparison, figure_words, headlines};
+use super::charts::{MAIN_RANK_MAX, TheoryComparison, figure_words, headlines, rank};
 use super::figures::Notation;
 use super::page::{RenderedChart, agreement_text, chart_figures, heading, with_headlines};
 use crate::report::TextFormat;
@@ -49,6 +49,9 @@ pub(crate) fn text_for(
         if design.charts.is_empty() && design.metrics.is_empty() {
             figures.retain(|figure| !is_constant(results, figure));
             figures = with_headlines(results, figures);
+        } else if design.charts.is_empty() {
+            // The main figure of each named metric gets a column before the other parts of distributions do.
+            figures.sort_by_key(|figure| rank(figure) > MAIN_RANK_MAX);
         }
         add_table(&mut out, results, &figures);
     }

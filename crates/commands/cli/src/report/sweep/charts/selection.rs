@@ -143,18 +143,25 @@ fn most_telling(results: &Results, figures: Vec<String>, axes: &[usize], count: 
     if others.iter().any(is_telling) {
         others.retain(is_telling);
     }
-    others.sort_by_cached_key(|figure| (Reverse(protocols_with(results, figure)), rank(figure)));
+    others.sort_by_cached_key(|figure| (Reverse(protocols_of(results, figure).len()), rank(figure)));
     // The shares of a commit protocol do not show the requests that never became a transaction.
     let availability = others.iter().skip(count).find(|figure| *figure == AVAILABILITY && count > 1).cloned();
-    chosen.extend(others.into_iter().take(count).chain(availability));
+    chosen.extend(others.iter().take(count).cloned().chain(availability));
+    // Heartbeats have no figure in common with Raft, but must be in some chart too.
+    for figure in others.into_iter().filter(|_| count > 1) {
+        let shown: BTreeSet<_> = chosen.iter().flat_map(|figure| protocols_of(results, figure)).collect();
+        if !protocols_of(results, &figure).is_subset(&shown) {
+            chosen.push(figure);
+        }
+    }
     chosen
 }
 
-/// Returns how many of the protocols of a sweep have a value of a figure.
-fn protocols_with(results: &Results, figure: &str) -> usize {
+/// Returns the protocols of a sweep that have a value of a figure. `None` stands for its only protocol.
+fn protocols_of<'a>(results: &'a Results, figure: &str) -> BTreeSet<Option<&'a String>> {
     let axis = results.header.design.vary.iter().position(|axis| axis.name == "protocol");
     let cells = results.cells.iter().filter(|cell| cell.figure(figure).is_some());
-    cells.map(|cell| axis.map(|axis| &cell.at[axis])).collect::<BTreeSet<_>>().len()
+    cells.map(|cell| axis.map(|axis| &cell.at[axis])).collect()
 }
 
 /// Returns whether some cell has a high uptime although far fewer of its operations were answered in time.
@@ -200,8 +207,8 @@ pub(in crate::report::sweep) fn headlines(results: &Results) -> Vec<String> {
     // A protocol can have several, of which its settings measure only some.
     let is_telling = |figure: &&str| known.iter().any(|it| it == figure) || *figure == "detection_time.p50";
     let mut own: Vec<&str> = own.map(|&(figure, _)| figure).filter(is_telling).take(2).collect();
-    let available = protocols_with(results, AVAILABILITY);
-    own.retain(|figure| available <= 1 || protocols_with(results, figure) >= available);
+    let available = protocols_of(results, AVAILABILITY).len();
+    own.retain(|figure| available <= 1 || protocols_of(results, figure).len() >= available);
     own.extend(Some(AVAILABILITY).filter(|_| own.is_empty() && available > 0));
     own.into_iter().map(str::to_owned).collect()
 }
@@ -250,14 +257,17 @@ fn is_named(figure: &str, name: &str) -> bool {
     figure == name || metric_of(figure) == name
 }
 
+/// The highest rank of the figure that stands for its metric, such as its median.
+pub(in crate::report::sweep) const MAIN_RANK_MAX: u8 = 6;
+
 /// Returns the rank of a figure; the lowest matters most.
 pub(in crate::report::sweep) fn rank(figure: &str) -> u8 {
     match DEFAULT_FIGURES.iter().find(|(name, _)| *name == figure) {
         Some((_, rank)) => *rank,
         None if is_violation(figure) || LOSSES.contains(&figure) => 0,
         None if figure == DOWNTIME => 1,
-        None if figure.ends_with(".p50") => 6,
-        None => 7,
+        None if figure.ends_with(".p50") || !figure.contains('.') => MAIN_RANK_MAX,
+        None => MAIN_RANK_MAX + 1,
     }
 }
 
