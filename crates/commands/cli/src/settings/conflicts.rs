@@ -105,8 +105,8 @@ impl Conflict<'_> {
         self.is_absent_from(&timed).then(|| (timed, format!("{path} is {value}, {REASON}")))
     }
 
-    /// Gives the setting that the error names its default, or else a value near a given one, as the longest backoff of
-    /// Paxos and the copies of a ring need. A rate of faults may need their default duration and target instead.
+    /// Gives the setting that the error names its default, or else a value near a given one, as the longest backoff
+    /// of Paxos and the copies of a ring need. A rate of faults may need their default duration and target instead.
     fn other_value(&self) -> Option<(Value, String)> {
         let rates = self.changes.iter().filter_map(|(name, _)| PlainFault::named(name));
         let of_rate =

@@ -36,7 +36,7 @@ pub(crate) fn text_for(
     let mut out = TextReport::new(format);
     let design = &results.header.design;
     out.heading(&heading(design));
-    let mut figures = chart_figures(results, charts.iter());
+    let figures = chart_figures(results, charts.iter());
     out.row("grid", &grid_text(results, results.cells.iter().map(|cell| cell.seeds).sum()));
     let has_times = design.vary.iter().any(|axis| SHORT_NAMES.contains(&axis.name.as_str()));
     let label = if has_times { "settings" } else { "faults" };
@@ -46,14 +46,7 @@ pub(crate) fn text_for(
     if design.application.is_some() {
         add_application_table(&mut out, results, &figures);
     } else {
-        if design.charts.is_empty() && design.metrics.is_empty() {
-            figures.retain(|figure| !is_constant(results, figure));
-            figures = with_headlines(results, figures);
-        } else if design.charts.is_empty() {
-            // The main figure of each named metric gets a column before the other parts of distributions do.
-            figures.sort_by_key(|figure| rank(figure) > MAIN_RANK_MAX);
-        }
-        add_table(&mut out, results, &figures);
+        add_table(&mut out, results, &columns(results, figures));
     }
     for note in super::flat_curves::notes(results) {
         out.row_in(TextStyle::Warning, "note", &note);
@@ -88,6 +81,20 @@ pub(crate) fn text_for(
         out.row_in(TextStyle::Aside, "", "cells.csv has more metrics; add --metric NAME to draw one");
     }
     out.into_text()
+}
+
+/// Returns the figures of a table in their order, given those of the charts.
+fn columns(results: &Results, mut figures: Vec<String>) -> Vec<String> {
+    let design = &results.header.design;
+    if design.charts.is_empty() && design.metrics.is_empty() {
+        figures.retain(|figure| !is_constant(results, figure));
+        return with_headlines(results, figures);
+    }
+    if design.charts.is_empty() {
+        // The main figure of each named metric gets a column before the other parts of distributions do.
+        figures.sort_by_key(|figure| rank(figure) > MAIN_RANK_MAX);
+    }
+    figures
 }
 
 /// Whether several cells all show the same value of a figure that counts no violations.
