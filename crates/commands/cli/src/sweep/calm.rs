@@ -28,6 +28,9 @@ const REPAIRS_PER_RUN: u64 = 40;
 /// The longest run that seedstorm chooses. It takes 120 times as long as a usual one.
 const LONGEST_RUN: Span = Span::secs(1_200);
 
+/// The number of operations in a run.
+const OPERATIONS: u64 = 100;
+
 /// The number of transfers in a run of a commit protocol, and of its clients. Each client lengthens the liveness phase.
 const TRANSFERS: u64 = 50;
 
@@ -44,6 +47,7 @@ pub(super) fn scenario(protocol: &str) -> Result<Value, ScenarioError> {
     if let Some(workload) = scenario.get_mut("workload").and_then(Value::as_object_mut) {
         // The operations are then spread over the whole run, as the faults are.
         workload.remove("every");
+        workload.insert("ops".to_owned(), OPERATIONS.into());
         workload.insert("stands".to_owned(), "apart".into());
         scenario["network"]["loss_on"] = "nodes".into();
         scenario["about"] = "a calm cluster under load".into();
@@ -80,8 +84,9 @@ impl Design {
         let changes: Vec<(&String, &Value)> =
             vary.iter().flat_map(|axis| &axis.points).flat_map(|point| &point.set).collect();
         let varies_timing = vary.iter().any(|axis| SHORT_NAMES.contains(&axis.name.as_str()) && axis.points.len() > 1);
+        let wants_crashes = varies_timing || self.names_metric("detection_time");
         for scenario in self.scenarios.values_mut().chain([&mut self.scenario]) {
-            for note in fit(scenario, &changes, varies_timing) {
+            for note in fit(scenario, &changes, wants_crashes) {
                 if !notes.contains(&note) {
                     notes.push(note);
                 }
@@ -91,7 +96,7 @@ impl Design {
     }
 }
 
-fn fit(scenario: &mut Value, changes: &settings::Changes<'_>, varies_timing: bool) -> Vec<String> {
+fn fit(scenario: &mut Value, changes: &settings::Changes<'_>, wants_crashes: bool) -> Vec<String> {
     let values = |path: &'static str| changes.iter().filter(move |it| settings::path_of(it.0) == path).map(|it| it.1);
     let is_fault = |name: &str| PlainFault::named(name).is_some() || name.starts_with("faults") && name != REPAIR_PATH;
     let repairs = values(REPAIR_PATH).filter_map(|value| json::from_value::<Distribution>(value).ok());
@@ -99,11 +104,12 @@ fn fit(scenario: &mut Value, changes: &settings::Changes<'_>, varies_timing: boo
     let rates = changes.iter().filter(|(name, _)| *name == PlainFault::Crashes.name());
     let highest_rate = rates.filter_map(|(_, rate)| rate.as_f64()).reduce(f64::max);
     let has_repair = values(REPAIR_PATH).next().is_some();
-    let states_rate = changes.iter().any(|(name, _)| settings::path_of(name) == PlainFault::Crashes.path());
+    let rates = [PlainFault::Crashes.path(), "faults.kill.every", "faults.crash", "faults.kill", "faults"];
+    let states_rate = changes.iter().any(|(name, _)| rates.contains(&settings::path_of(name)));
     // A failure detector trades its mistakes against its detection time, which needs crashes whatever else goes wrong.
     let is_detector = scenario["protocol"] == "heartbeat";
     let needs_crashes = is_detector || !changes.iter().any(|(name, _)| is_fault(name));
-    let gets_crashes = !states_rate && (has_repair || varies_timing && needs_crashes);
+    let gets_crashes = !states_rate && (has_repair || wants_crashes && needs_crashes);
     let mut notes = Vec::new();
 
     let detects = is_detector && (gets_crashes || highest_rate.is_some());

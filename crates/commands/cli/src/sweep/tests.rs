@@ -22,6 +22,8 @@ fn design(vary: &[&str]) -> Design {
         application: None,
         about: String::new(),
         scenario: Document::parse(LOSSY).unwrap().value().clone(),
+        scenarios: BTreeMap::new(),
+        independent_crashes: false,
         vary: vary.iter().map(|axis| axis::Axis::parse(axis).unwrap()).collect(),
         seeds: [0, 10],
         precision: None,
