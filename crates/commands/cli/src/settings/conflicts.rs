@@ -141,8 +141,8 @@ fn rounded_down(nanos: u64) -> Span {
     Span(nanos / unit * unit)
 }
 
-/// The durations that the user gives a setting with a short name, by that name or by its path. Of a range, the lower end
-/// counts.
+/// The durations that the user gives a setting with a short name, by that name or by its path. Of a range, the lower
+/// end counts.
 pub(crate) fn given_times(scenario: &Value, short_name: &str, changes: &Changes<'_>) -> Vec<Span> {
     let paths = short_names::paths(scenario, short_name);
     let given = changes.iter().filter(|(name, _)| *name == short_name || paths.contains(name));
