@@ -3,6 +3,7 @@
 
 mod alternatives;
 mod conflicts;
+mod known_paths;
 mod node_settings;
 mod short_names;
 #[cfg(test)]
@@ -14,16 +15,14 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 pub(crate) use conflicts::{give_way, given_times};
+pub(crate) use known_paths::{KnownPaths, OTHER_NAMES};
 use node_settings::{inherit, own_setting};
 use seedstorm_application::spec::PROTOCOL;
-use seedstorm_base::suggest::closest_name;
 use seedstorm_base::time::Span;
-use seedstorm_campaign::runner::Runner;
 use seedstorm_campaign::shipped;
 pub(crate) use seedstorm_kernel::scenario::fault_defaults::{NEVER, is_never, random_faults};
 pub(crate) use seedstorm_kernel::scenario::plain_faults::{PlainFault, REPAIR, REPAIR_PATH, lossy_links};
 pub(crate) use seedstorm_kernel::scenario::setting::text_of;
-use seedstorm_kernel::scenario::setting::{get, without_indices};
 use seedstorm_kernel::scenario::{fault_defaults, plain_faults};
 use seedstorm_model::fault::Target;
 pub(crate) use short_names::{INTERVAL, SHORT_NAMES, TIMEOUT};
@@ -53,7 +52,6 @@ pub(crate) fn apply(scenario: &mut Value, changes: &Changes<'_>, crashes: Crashe
         changes.iter().filter_map(|&(name, value)| Some((PlainFault::named(name)?, value.clone()))).collect();
     let mut plain = plain_faults::take_stated(scenario).map_err(|error| error.to_string())?;
     plain.retain(|(fault, _)| changes.iter().all(|(name, _)| path_of(name) != fault.path()));
-    let states_crashes = !scenario["faults"]["crash"]["every"].is_null();
     drop_schedules(scenario, &given);
 
     // The protocol decides what other names mean, and a node's own setting starts from the shared one.
@@ -74,8 +72,8 @@ pub(crate) fn apply(scenario: &mut Value, changes: &Changes<'_>, crashes: Crashe
     }
     plain.extend(given);
     let has_rate = plain.iter().any(|(fault, _)| *fault == PlainFault::Crashes);
-    if crashes == Crashes::Independent && (has_rate || !states_crashes && scenario["faults"]["crash"].is_object()) {
-        make_independent(&mut scenario["faults"]["crash"], has_rate);
+    if crashes == Crashes::Independent {
+        make_independent(scenario, has_rate);
     }
     for (fault, value) in plain {
         notes.extend(fault.apply(scenario, &value).map_err(|why| format!("{}: {why}", fault.name()))?);
@@ -94,19 +92,28 @@ fn drop_schedules(scenario: &mut Value, rates: &[(PlainFault, Value)]) {
     }
 }
 
-/// Lets crashes come at random times, unless they say otherwise. By default, half of them would wait for the node's
-/// next event, such as its heartbeat. With a rate, each node that a crash may choose gets a sequence of its own.
-fn make_independent(crash: &mut Value, has_rate: bool) {
-    if !crash.is_object() || crash.get("one_of").is_some() {
-        *crash = serde_json::json!({});
+/// Lets crashes and kills come at random times, unless they say otherwise. By default, half of them would wait for the
+/// node's next event, such as its heartbeat. With a rate, each node that a crash may choose gets a sequence of its own.
+fn make_independent(scenario: &mut Value, has_rate: bool) {
+    let is_plain = |fault: &Value| fault.is_object() && fault.get("one_of").is_none();
+    if has_rate && (scenario["faults"].is_null() || scenario["faults"].is_object()) {
+        let crash = &mut scenario["faults"]["crash"];
+        if !is_plain(crash) {
+            *crash = serde_json::json!({});
+        }
+        let target = seedstorm_base::json::from_value(&crash["who"]);
+        let hits_one =
+            crash["who"].is_null() || matches!(target, Ok(Target::Any | Target::Group(_) | Target::Groups(_)));
+        if hits_one && crash["per"].is_null() {
+            crash["per"] = "spread".into();
+        }
     }
-    let target = seedstorm_base::json::from_value(&crash["who"]);
-    let hits_one = crash["who"].is_null() || matches!(target, Ok(Target::Any | Target::Group(_) | Target::Groups(_)));
-    if crash["strike"].is_null() {
-        crash["strike"] = "between".into();
-    }
-    if has_rate && hits_one && crash["per"].is_null() {
-        crash["per"] = "spread".into();
+    for kind in ["/faults/crash", "/faults/kill"] {
+        // A fault that waits for a trigger is meant to hit an event.
+        let is_random = |fault: &&mut Value| is_plain(fault) && fault["strike"].is_null() && fault["after"].is_null();
+        if let Some(fault) = scenario.pointer_mut(kind).filter(is_random) {
+            fault["strike"] = "between".into();
+        }
     }
 }
 
@@ -147,6 +154,16 @@ pub(crate) fn exempt_from_swarm(scenario: &mut Value, changes: &Changes<'_>) {
     }
 }
 
+/// Says so if `crashes=0` leaves other faults that stop nodes.
+pub(crate) fn remaining_crashes(scenario: &Value, changes: &Changes<'_>) -> Option<String> {
+    let mut kinds = random_faults(scenario);
+    kinds.retain(|kind| ["kill", "power", "wipe", "damage", "sync_fail"].contains(kind));
+    let options: Vec<String> = kinds.iter().map(|kind| format!("--set faults.{kind}.every=never")).collect();
+    let has_none = changes.iter().any(|&(name, value)| name == PlainFault::Crashes.name() && *value == 0);
+    (has_none && !kinds.is_empty())
+        .then(|| format!("other faults of the scenario still stop nodes; {} turns them off", options.join(" ")))
+}
+
 /// Says so if this setting makes a fault so rare that most runs of the scenario do not have it.
 pub(crate) fn too_rare(scenario: &Value, name: &str, value: &Value) -> Option<String> {
     let span = |value: &Value| value.as_str()?.parse::<Span>().ok();
@@ -163,49 +180,4 @@ pub(crate) fn too_rare(scenario: &Value, name: &str, value: &Value) -> Option<St
          run_for={interval}",
         text_of(value)
     ))
-}
-
-/// The paths of all settings, according to the published schema.
-pub(crate) struct KnownPaths(Option<BTreeSet<String>>);
-
-impl KnownPaths {
-    #[cfg(feature = "schema")]
-    pub(crate) fn of(runners: &[&dyn Runner]) -> Self {
-        let protocols: Vec<_> = runners.iter().map(|runner| runner.schema()).collect();
-        Self(Some(seedstorm_kernel::scenario::setting::all_paths(&seedstorm_kernel::scenario::schema(&protocols))))
-    }
-
-    /// A program without the schema finds unknown settings when it checks the changed scenario.
-    #[cfg(not(feature = "schema"))]
-    pub(crate) fn of(_runners: &[&dyn Runner]) -> Self {
-        Self(None)
-    }
-
-    /// Checks that this scenario can have a setting of this name.
-    ///
-    /// # Errors
-    /// It cannot. The message names the nearest settings.
-    pub(crate) fn check(&self, scenario: &Value, name: &str) -> Result<(), String> {
-        let shared = own_setting(name).map(|(_, setting)| format!("params.{setting}"));
-        let path = shared.as_deref().unwrap_or(name);
-        let is_stated = get(scenario, path).is_some() || get(scenario, name).is_some();
-        let has_own_name = PlainFault::named(name).is_some() || SHORT_NAMES.contains(&name);
-        let Some(known) = self.0.as_ref().filter(|_| !is_stated && !has_own_name) else { return Ok(()) };
-        if known.contains(&without_indices(path)) {
-            return Ok(());
-        }
-        let mut near: Vec<&str> = PlainFault::meant_by(name).map(PlainFault::name).into_iter().collect();
-        near.extend(closest_name(name, SHORT_NAMES));
-        let mut with_section: Vec<&str> = known.iter().map(String::as_str).collect();
-        with_section.retain(|known| known.strip_suffix(path).is_some_and(|section| section.ends_with('.')));
-        near.extend(with_section.into_iter().min_by_key(|known| known.matches('.').count()));
-        if near.is_empty() {
-            near.extend(closest_name(path, known.iter().map(String::as_str)));
-        }
-        let near = if near.is_empty() { String::new() } else { format!("; did you mean {}?", near.join(" or ")) };
-        Err(format!(
-            "scenarios have no such setting{near} (the faults are crashes, partitions, loss and delay, and the times are \
-             interval, timeout and repair; `schema` shows all settings)"
-        ))
-    }
 }
