@@ -7,4 +7,5 @@ pub(crate) mod mounts;
 pub(crate) mod placeholders;
 pub(crate) mod program;
 pub(crate) mod programs;
+mod shell;
 pub(crate) mod start_date;

@@ -13,7 +13,7 @@ use crate::facts::declared_facts;
 use crate::launch::container::{self, guest_path};
 use crate::launch::placeholders::{Placement, expand};
 use crate::launch::program::{JudgedExits, Program};
-use crate::launch::{image, start_date};
+use crate::launch::{image, shell, start_date};
 use crate::world::KernelRules;
 use crate::world::status::Question;
 use crate::world::{kernel_settings, local};
@@ -60,6 +60,7 @@ fn command_of(words: &[String], base: &Command, example: &str) -> Result<Command
     let mut command = Command { program: program.clone(), args: args.to_vec(), ..base.clone() };
     if !command.container.is_host {
         local::add_installation(&mut command);
+        shell::bring_programs(&mut command);
     }
     Ok(command)
 }
