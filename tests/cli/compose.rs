@@ -9,6 +9,7 @@ mod commands;
 mod corpus;
 mod differences;
 mod docker;
+mod exits;
 mod files;
 mod identity;
 mod images;

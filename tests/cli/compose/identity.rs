@@ -82,6 +82,19 @@ fn exits_differ_by_service_and_status_but_not_by_replica() {
 }
 
 #[test]
+fn exits_differ_by_their_message_but_not_by_its_numbers_or_the_log() {
+    let count = |end: &str| {
+        let compose = "x-seedstorm: {run_for: 20s, faults: {}}\nservices: {db: {command: sh db}}";
+        let lab =
+            project(compose, &[("db", &format!("sleep 8; {DRAW}; part=log; [ $coin = 0 ] || part=index; {end}"))]);
+        findings(&expect(&lab, 1, "gate compose.yaml --seeds 8 --no-shrink --no-reports --json").json()).len()
+    };
+    assert_eq!(count("echo $(date) the $part lacks entry $n; exit 1"), 2);
+    assert_eq!(count("echo reading the $part; echo entry $n is lost; exit 1"), 1);
+    assert_eq!(count("echo reading the $part; sleep 1; exit 1"), 1);
+}
+
+#[test]
 fn an_assertion_is_one_finding_with_and_without_details() {
     let report = r#"echo "{\"seedstorm\": {\"always\": \"sums agree\", \"condition\": false$details}}""#;
     let script = format!(r#"{DRAW}; [ $coin = 0 ] && details=', "details": '$n; {report}"#);

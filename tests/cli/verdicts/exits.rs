@@ -18,6 +18,26 @@ fn a_program_that_cannot_start_is_a_mistake_in_the_scenario() {
 }
 
 #[test]
+fn a_program_that_cannot_start_is_a_mistake_in_every_network_mode_and_with_a_restart_policy() {
+    let command = "sh -c 'sleep 1.5; echo bad flag; exit 1'";
+    for params in [
+        json!({ "command": command, "network_mode": "host" }),
+        json!({ "command": "sh -c 'echo bad flag; exit 1'", "restart": "always" }),
+    ] {
+        let lab = with_scenario(&json!({ "params": params, "boot": { "lasts": "1s" } }));
+        expect(&lab, "gate s.json --seeds 2", 2, &["bad flag", "check its command"]);
+    }
+}
+
+#[test]
+fn a_shell_finds_a_program_by_its_relative_path() {
+    let lab = with_scenario(&json!({ "params": { "command": "sh -c 'mkdir ./data && exec ./nap 100'" } }));
+    expect(&lab, "run s.json", 2, &["./nap: not found", "/seedstorm/project"]);
+    std::fs::copy("/bin/sleep", lab.path("nap")).unwrap();
+    expect(&lab, "run s.json", 0, &[]);
+}
+
+#[test]
 fn neither_unrelated_faults_nor_a_datagram_hide_that_a_program_cannot_start() {
     let kill =
         json!({ "id": "k", "at": "500ms", "lasts": "1ms", "who": 1, "kind": { "kill": { "strike": "between" } } });

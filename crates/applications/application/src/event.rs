@@ -60,11 +60,26 @@ pub struct ProgramEnd {
     pub exit: Exit,
     /// The last lines that it has printed.
     pub last_output: String,
+    /// The line with which it has said why it ends, or an empty string.
+    pub message: String,
+    /// Whether its machine has answered any request since it booted.
+    pub has_served: bool,
+}
+
+impl ProgramEnd {
+    /// Advice if a shell has not found a relative path, on a machine whose working directory is not the project.
+    #[must_use]
+    pub fn hint_on_path(&self) -> Option<&'static str> {
+        const NOT_FOUND: Exit = Exit::Code(127);
+        (self.exit == NOT_FOUND && self.message.contains("./")).then_some(
+            r#"scripts run in /root; with "read_only": ["."], they find your working directory at /seedstorm/project"#,
+        )
+    }
 }
 
 impl fmt::Display for ProgramEnd {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { program, exit, last_output } = self;
+        let Self { program, exit, last_output, .. } = self;
         write!(f, "{program} {exit}{}{last_output}", if last_output.is_empty() { "" } else { ": " })
     }
 }

@@ -11,6 +11,7 @@
 
 mod agenda;
 mod assertions;
+mod exits;
 mod fault_control;
 mod last_test;
 mod measuring;
@@ -550,6 +551,7 @@ impl Lifecycle {
         if self.application.has_healthchecks() && self.stage == Stage::Done && self.checks_recovery() {
             conclusion.recovery = self.services.recovery();
         }
+        conclusion.restarts = self.services.restarts.values().cloned().collect();
         conclusion.notes.extend(self.tests.notes());
         self.conclude_triggers(&mut conclusion);
         conclusion.notes.extend(self.services.ports.notes(&self.application, self.agenda.has_failed));

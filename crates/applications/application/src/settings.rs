@@ -195,6 +195,10 @@ pub struct Settings {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "schema", schemars(with = "Option<String>"))]
     pub restart: Option<RestartPolicy>,
+    /// Whether an exit violates `clean_boot` even if the restart policy starts the program again. By default, such an
+    /// exit gives a warning.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub fail_on_exit: bool,
     /// Makes `command` a test, which passes if it exits with code 0. The value says when the test runs: "first" (before
     /// faults begin), "once" (when faults begin), "repeat", "parallel" or "serial" (repeatedly during the faults), or
     /// "eventually" or "finally" (after the faults have stopped).
@@ -466,6 +470,7 @@ impl Default for Settings {
             driver: None,
             job: false,
             restart: None,
+            fail_on_exit: false,
             test: None,
             test_by_name: false,
             tests: Vec::new(),

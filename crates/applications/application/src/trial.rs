@@ -57,7 +57,7 @@ fn trial_checks_all(application: &Application, scenario: &Scenario, stated: &Val
     let has_test = application.services.iter().any(|service| service.has_ordinary_test());
     (has_test || is_unchecked)
         && application.tests().all(|test| test.template.is_none() && matches!(test.when, When::First | When::Once))
-        && application.services.iter().all(|service| service.role != Role::Clients)
+        && application.services.iter().all(|service| service.role != Role::Clients && !service.settings.fail_on_exit)
         && [scenario.network.loss, scenario.network.duplicate] == [Ratio::NEVER; 2]
         && NOT_TRIED.iter().all(|name| stated.get(name).is_none())
 }

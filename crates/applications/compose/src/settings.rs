@@ -27,7 +27,7 @@ pub const PROJECT_KEYS: &[&str] = &[
 pub const COMMON_KEYS: &[&str] = &[
     "compute_limit", "exempt", "facts", "files", "limits", "logs", "path", "processors", "read_only", "status",
     "strace", "strict", "system_calls", "timer_slack", "test_timeout", "may_spin", "reading_limit", "work_limit",
-    "wait_for_ports",
+    "wait_for_ports", "fail_on_exit",
 ];
 
 /// The settings that the translation itself reads, for a project and for a service.

@@ -13,6 +13,7 @@ mod ledger;
 pub mod listing;
 pub mod perfetto;
 mod phrases;
+mod restarts;
 pub mod run;
 pub(crate) mod scenario_list;
 pub mod shiviz;

@@ -9,7 +9,9 @@
 
 mod endless_loop;
 mod exit;
+mod exit_message;
 mod read;
+mod restarts;
 mod test_case;
 mod write;
 
@@ -20,6 +22,7 @@ use serde::{Deserialize, Serialize};
 pub use endless_loop::{LoopSymptom, LoopingProgram, PROGRESS};
 pub use exit::{Exit, signal_number};
 pub use read::{BACKGROUND, DescribedFailure, LAST_ERROR, has_wording_of_0_3, in_current_words};
+pub use restarts::{ExitReason, MOST_EXIT_REASONS, ServiceRestarts};
 pub use test_case::TestCase;
 pub use write::{
     BEFORE_SERVING, FAILED_TEST, FailedAssertion, FailedSuiteTest, FailedTest, INJECTED_ERROR, LAST_OUTPUT,
@@ -40,6 +43,9 @@ pub enum FailureCause {
         has_served: bool,
         /// The panic or the uncaught exception in its last output, if there is one.
         case: Option<TestCase>,
+        /// The words of its message, without numbers and other values. Versions up to 0.6 stored none.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        message: Option<String>,
     },
     /// A test command has failed.
     Test {
@@ -56,6 +62,9 @@ pub enum FailureCause {
         service: String,
         /// What it has failed to do.
         symptom: Symptom,
+        /// The words of the message of its last exit, as in [`Exit`](Self::Exit).
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        message: Option<String>,
     },
     /// A protocol or a tokio service has panicked.
     Panic(TestCase),

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::failure::ServiceRestarts;
 use crate::fault::trigger::Occurrences;
 use crate::fault::{FaultEntry, FaultKind};
 use crate::process::Process;
@@ -208,6 +209,8 @@ pub struct Conclusion {
     pub measures: Vec<Measure>,
     /// Warnings.
     pub notes: Vec<String>,
+    /// The exits after which a restart policy has started the program again.
+    pub restarts: Vec<ServiceRestarts>,
     /// Whether no two services have connected, so that network faults could not matter.
     pub is_unconnected: bool,
     /// The services that listen on a port, and to which no other machine has connected.

@@ -1,19 +1,23 @@
 //! The life of each service: it waits for its dependencies, starts, becomes healthy, exits and restarts.
 
+use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{Span, Time};
-use seedstorm_model::failure::{Exit, NotRecovered, ServiceExit, Symptom};
+use seedstorm_model::failure::{Exit, ExitReason, NotRecovered, ServiceRestarts, Symptom};
 
 use super::agenda::Agenda;
+use super::exits;
 use super::ports::Ports;
 use crate::event::{CommandEnd, CommandId, Order, ProgramEnd, Task};
 use crate::settings::{Dependency, Driver, RestartPolicy, When};
-use crate::spec::{Application, Role, Service, StartUp};
+use crate::spec::{Application, Role, Service};
 
 /// The name of the property that services are ready again after the faults.
 pub const RECOVERY: &str = "recovery";
+/// The name of the property that no service exits.
+const CLEAN_BOOT: &str = "clean_boot";
 
 /// How long a program without a health check must have run to count as ready.
 const GRACE: Span = Span::secs(1);
@@ -80,7 +84,7 @@ struct Progress {
     next_probe: Time,
     /// The output of the last health check, and the last exit of the program, for reports.
     last_probe: String,
-    last_exit: String,
+    last_exit: Option<ProgramEnd>,
     restarts: u32,
     backoff: Span,
     /// Whether it has ever exited with an error.
@@ -100,6 +104,8 @@ pub(super) struct Services {
     released: Option<u32>,
     /// Whether a server that exits is restarted, whatever its policy.
     pub(super) restarts_all: bool,
+    /// The exits that restart policies have allowed, by the name of the service.
+    pub(super) restarts: BTreeMap<String, ServiceRestarts>,
 }
 
 impl Progress {
@@ -161,7 +167,7 @@ impl Progress {
     }
 
     /// Ends the run if the service is not ready in time, counted from `since`.
-    fn check_deadline(&self, service: &Service, since: Time, agenda: &mut Agenda) {
+    fn check_deadline(&self, (application, service): (&Application, &Service), since: Time, agenda: &mut Agenda) {
         let is_in_crash_loop = self.restarts >= 3 || (self.restarts > 0 && !self.is_running());
         let (symptom, within) = match &service.healthcheck {
             _ if service.role == Role::Job => (Symptom::Unfinished, JOB_WITHIN),
@@ -188,10 +194,13 @@ impl Progress {
             Symptom::Unhealthy => ("healthcheck", "check its command and the service"),
             Symptom::Unstable => ("command", "check its command, or set `job: true` if it is meant to exit"),
         };
-        let detail = if symptom == Symptom::Unhealthy { &self.last_probe } else { &self.last_exit };
-        let failure =
-            NotRecovered { node: service.node, service: &service.group, host: &service.name, symptom, within, detail };
-        agenda.give_up(RECOVERY, failure.evidence(), &service.path(setting), remedy);
+        let end = self.last_exit.as_ref().filter(|_| symptom != Symptom::Unhealthy);
+        let last_exit = end.map(ProgramEnd::to_string).unwrap_or_default();
+        let detail = if symptom == Symptom::Unhealthy { &self.last_probe } else { &last_exit };
+        let (node, host, message) = (service.node, &service.name, end.map_or("", |end| &end.message));
+        let failure = NotRecovered { node, service: &service.group, host, symptom, within, detail, message };
+        let evidence = exits::with_start_up_mark(failure.evidence(), application, end, agenda);
+        agenda.give_up(RECOVERY, evidence, &service.path(setting), remedy);
     }
 
     fn schedule_restart(&mut self, now: Time) {
@@ -219,6 +228,7 @@ impl Services {
             awaited_since: None,
             released: None,
             restarts_all: false,
+            restarts: BTreeMap::new(),
         }
     }
 
@@ -322,7 +332,7 @@ impl Services {
             }
             are_ready = false;
             if let Some(since) = progress.first_start {
-                progress.check_deadline(service, since, agenda);
+                progress.check_deadline((&self.application, service), since, agenda);
             }
         }
         are_ready
@@ -339,7 +349,7 @@ impl Services {
             have_recovered &= !progress.is_running() || self.ports.have_reopened(service, self.healed, agenda);
             if !works && let Some(start) = progress.first_start {
                 have_recovered = false;
-                progress.check_deadline(service, since.max(start), agenda);
+                progress.check_deadline((&self.application, service), since.max(start), agenda);
             }
         }
         if have_recovered {
@@ -430,11 +440,10 @@ impl Services {
 
     /// A program has exited. With code 0, it has finished if it is a job, or if it `may_be_job`.
     pub(super) fn on_exit(&mut self, node: NodeId, end: &ProgramEnd, may_be_job: bool, agenda: &mut Agenda) {
-        let service = self.application.service(node);
-        let progress = &mut self.all[node.index()];
+        let application = Rc::clone(&self.application);
+        let (service, progress) = (application.service(node), &mut self.all[node.index()]);
         let has_failed = end.exit != Exit::Code(0);
-        let restarts = match service.settings.restart.unwrap_or_default() {
-            _ if self.restarts_all && service.role == Role::Server && service.settings.driver.is_none() => true,
+        let has_policy = match service.settings.restart.unwrap_or_default() {
             RestartPolicy::Never => false,
             RestartPolicy::Always => has_failed || service.role != Role::Job,
             RestartPolicy::OnFailure(limit) => has_failed && limit.is_none_or(|limit| progress.restarts < limit),
@@ -442,9 +451,12 @@ impl Services {
         agenda.report.exited.insert(node);
         progress.ended = agenda.now;
         progress.has_failed |= has_failed;
-        progress.last_exit = end.to_string();
+        progress.last_exit = Some(end.clone());
         let is_driver = service.settings.driver.is_some();
-        if restarts {
+        if has_policy {
+            progress.schedule_restart(agenda.now);
+            self.note_restart(service, end, agenda);
+        } else if self.restarts_all && service.role == Role::Server && !is_driver {
             progress.schedule_restart(agenda.now);
         } else if !has_failed && (service.role == Role::Job || is_driver || may_be_job || progress.is_completed) {
             if is_driver {
@@ -458,28 +470,20 @@ impl Services {
             if agenda.goes_on {
                 progress.state = State::Finished;
             }
-            self.report_unexpected_exit(service, end, agenda);
+            let evidence = exits::evidence(&application, service, end);
+            let evidence = exits::with_start_up_mark(evidence, &application, Some(end), agenda);
+            agenda.violate(CLEAN_BOOT, evidence);
+            agenda.report.unexpected_exit.get_or_insert_with(|| (node, end.clone()));
         }
     }
 
-    fn report_unexpected_exit(&self, service: &Service, end: &ProgramEnd, agenda: &mut Agenda) {
-        let is_orchestrated = self.application.start_up == StartUp::Orchestrated;
-        let host = if is_orchestrated || service.name != service.group {
-            service.name.clone()
-        } else {
-            service.settings.hostname.clone().unwrap_or_else(|| self.application.host_name(service))
-        };
-        let may_have_role = is_orchestrated && end.exit == Exit::Code(0);
-        let failure = ServiceExit {
-            service: &service.group,
-            host: &host,
-            exit: end.exit,
-            program: &end.program,
-            last_output: &end.last_output,
-            has_served: true,
-            hint: may_have_role.then_some("if it is a test or a job, set `test` or `job`"),
-        };
-        agenda.violate("clean_boot", failure.evidence().node(service.node));
-        agenda.report.unexpected_exit.get_or_insert_with(|| (service.node, end.clone()));
+    /// Records an exit that the restart policy allows. A trial run goes on in any case, to measure the application.
+    fn note_restart(&mut self, service: &Service, end: &ProgramEnd, agenda: &mut Agenda) {
+        if service.settings.fail_on_exit && !agenda.is_trial() && !self.restarts_all {
+            return agenda.violate(CLEAN_BOOT, exits::evidence(&self.application, service, end));
+        }
+        let new = || ServiceRestarts { service: service.group.clone(), exits: 0, reasons: Vec::new() };
+        let reason = ExitReason { status: end.exit, message: end.message.clone(), at: agenda.now, exits: 1 };
+        self.restarts.entry(service.group.clone()).or_insert_with(new).add(reason);
     }
 }

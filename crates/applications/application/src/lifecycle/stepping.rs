@@ -184,6 +184,7 @@ impl Lifecycle {
         let is_unplanned = self.stage == Stage::Faults && service.role == Role::Server;
         if let Some(stepped) = self.stepped.as_mut().filter(|_| is_unplanned) {
             let has_policy = match service.settings.restart.unwrap_or_default() {
+                _ if service.settings.fail_on_exit => false,
                 RestartPolicy::Never => false,
                 RestartPolicy::Always => true,
                 RestartPolicy::OnFailure(_) => end.exit != Exit::Code(0),

@@ -82,7 +82,8 @@ impl Run {
     }
 
     fn exit(&mut self, name: &str, code: i32) {
-        let end = ProgramEnd { program: name.to_owned(), exit: Exit::Code(code), last_output: String::new() };
+        let (last_output, message, has_served) = Default::default();
+        let end = ProgramEnd { program: name.to_owned(), exit: Exit::Code(code), last_output, message, has_served };
         self.lifecycle.on_event(self.now, self.node(name), &Event::Exited(end));
     }
 
@@ -144,6 +145,18 @@ fn restarts_back_off_until_the_policy_allows_no_more() {
     run.exit("api", 1);
     assert_eq!(run.until(30_000), NOTHING);
     assert!(matches!(run.cause(), FailureCause::Exit { service, status: Exit::Code(1), .. } if service == "api"));
+    assert_eq!(run.lifecycle.conclusion().restarts[0].exits, 3);
+}
+
+#[test]
+fn fail_on_exit_makes_a_restart_a_violation_except_in_a_trial() {
+    for (purpose, fails) in [(Purpose::Check, true), (Purpose::Trial, false)] {
+        let mut run = Run::new(purpose, json!({ "api": { "restart": "always", "fail_on_exit": true } }));
+        run.until(0);
+        run.exit("api", 0);
+        run.until(1_000);
+        assert_eq!(run.violation.is_some(), fails);
+    }
 }
 
 #[test]
@@ -151,7 +164,10 @@ fn a_service_that_stays_unhealthy_is_a_mistake_only_in_a_trial() {
     let groups = json!({ "db": { "healthcheck": { "command": "ready", "timeout": "1s", "within": "3s" } } });
     let mut check = Run::new(Purpose::Check, groups.clone());
     assert_eq!(check.until(10_000), ["0 start db", "250 probe db", "1250 kill db"]);
-    assert_eq!(check.cause(), FailureCause::NotRecovered { service: "db".to_owned(), symptom: Symptom::Unhealthy });
+    assert_eq!(
+        check.cause(),
+        FailureCause::NotRecovered { service: "db".to_owned(), symptom: Symptom::Unhealthy, message: None }
+    );
     let mistake = Run::new(Purpose::Trial, groups).try_until(10_000).unwrap_err();
     assert_eq!(mistake.path, "params_of.db.healthcheck");
 }

@@ -38,7 +38,8 @@ pub(crate) fn remember(outcome: &Outcome, files: &Paths) {
     let mut used = USED.lock().unwrap_or_else(PoisonError::into_inner);
     let set = used.sets.get(files).cloned().unwrap_or_else(|| Arc::new(files.clone()));
     used.sets.insert(Arc::clone(&set));
-    if outcome.failure().is_some() {
+    // The warning about a restart has a reproducer too.
+    if outcome.failure().is_some() || !outcome.restarts.is_empty() {
         used.of_failures.insert(outcome.digest.to_string(), set);
         return;
     }

@@ -9,14 +9,14 @@ use seedstorm_model::property::Evidence;
 pub(crate) struct ProgramExit {
     pub(crate) host: String,
     pub(crate) end: ProgramEnd,
-    /// Whether its machine has answered any request since it booted.
-    pub(crate) has_served: bool,
 }
 
 impl ProgramExit {
     /// `service` is the name of the machine's group.
     pub(crate) fn evidence(&self, service: &str) -> Evidence {
-        let Self { host, end: ProgramEnd { program, exit, last_output }, has_served } = self;
-        ServiceExit { service, host, exit: *exit, program, last_output, has_served: *has_served, hint: None }.evidence()
+        let ProgramEnd { program, exit, last_output, message, has_served } = &self.end;
+        let (host, hint) = (&self.host, self.end.hint_on_path());
+        ServiceExit { service, host, exit: *exit, program, last_output, message, has_served: *has_served, hint }
+            .evidence()
     }
 }

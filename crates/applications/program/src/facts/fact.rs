@@ -73,7 +73,7 @@ impl NodeFact {
             Exit::Signal(number) => format!("signal {number}"),
         };
         let (name, values) = match event {
-            Event::Exited(ProgramEnd { program, exit, last_output }) => {
+            Event::Exited(ProgramEnd { program, exit, last_output, .. }) => {
                 ("Exited", vec![exit_text(exit), program, last_output])
             }
             Event::CommandEnded(CommandEnd { id, exit, last_output, .. }) => {

@@ -1,5 +1,7 @@
 //! The log of a machine: what its programs print, and write to certain files.
 
+mod exit_message;
+
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::LazyLock;
 
@@ -12,6 +14,7 @@ use seedstorm_model::process::anchor::Mark;
 use seedstorm_model::process::capture::NodeEvent;
 use seedstorm_search::anchors::Anchors;
 
+use self::exit_message::OwnOutput;
 use crate::context::boot_events;
 use crate::facts::fact::{Fact, NodeFact, Pattern};
 use crate::facts::reports::{self, Reports};
@@ -41,6 +44,7 @@ pub(crate) struct Log {
     /// How many bytes it has had in all.
     pub(crate) length: u64,
     end: VecDeque<u8>,
+    own: OwnOutput,
     /// The lines that have no end yet.
     begun: BTreeMap<Source, Vec<u8>>,
     reports: Reports,
@@ -63,6 +67,9 @@ impl Log {
         self.length += bytes.len() as u64;
         self.end.extend(bytes);
         self.end.drain(..self.end.len().saturating_sub(KEPT));
+        if !matches!(source, Source::Command(_)) {
+            self.own.add(bytes, at.0);
+        }
         let mut line = self.begun.remove(&source).unwrap_or_default();
         for part in bytes.split_inclusive(|&byte| byte == b'\n') {
             let before = line.len();
@@ -125,7 +132,18 @@ impl Log {
 
     /// The same for the program, and all lines.
     pub(crate) fn close_lines(&mut self, at: (Time, NodeId)) {
+        self.own.advance_to(at.0);
         std::mem::take(&mut self.begun).into_values().for_each(|line| self.read_line(&line, at));
+    }
+
+    /// The program starts, perhaps not for the first time.
+    pub(crate) fn begin_program(&mut self) {
+        self.own = OwnOutput::default();
+    }
+
+    /// The line with which the program has just said why it ends, or an empty string.
+    pub(crate) fn exit_message(&self) -> String {
+        self.own.exit_message(&self.secrets)
     }
 
     /// Its end, as text.

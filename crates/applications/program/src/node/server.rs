@@ -362,8 +362,9 @@ impl Server {
     pub(crate) fn exit(&self) -> Option<ProgramExit> {
         let (exit, world) = (self.state.ended?, &self.machine.world);
         let program = self.state.program.command.program.clone();
-        let end = ProgramEnd { program, exit, last_output: last_words(&self.printed()) };
-        Some(ProgramExit { host: world.name.clone(), end, has_served: world.sockets.has_served() })
+        let (message, has_served) = (world.log.exit_message(), world.sockets.has_served());
+        let end = ProgramEnd { program, exit, last_output: last_words(&self.printed()), message, has_served };
+        Some(ProgramExit { host: world.name.clone(), end })
     }
 
     /// The evidence of [such an end](Process::refusal).

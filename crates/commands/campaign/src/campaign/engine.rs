@@ -13,6 +13,7 @@ use super::coverage::lacks_tests;
 use super::determinism::{DeterminismCheck, RecheckSample};
 use super::finding::{self, Finding};
 use super::guided::{GuidedSearch, Step};
+use super::restarts;
 use super::results::join_ranges;
 use super::run::{Job, SeedResult};
 use super::tally::Tally;
@@ -176,6 +177,7 @@ pub fn run_rechecking(
     }
     let Collector { mut tally, seeds, recheck, end, failed, .. } = collector;
     finding::merge(&mut tally.findings, guided.map(GuidedSearch::findings).unwrap_or_default());
+    restarts::merge(&mut tally.restarts, guided.map(GuidedSearch::restarts).unwrap_or_default());
     CampaignOutcome { tally, seeds, recheck, end: end.unwrap_or(StopReason::Completed), failed }
 }
 

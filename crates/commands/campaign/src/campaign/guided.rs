@@ -7,6 +7,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use serde::{Deserialize, Serialize};
 
 use super::finding::{self, Finding};
+use super::restarts::{self, RestartWarning};
 use super::run::{Job, SeedResult};
 use super::stated::Stated;
 use crate::runner::RunOptions;
@@ -48,7 +49,8 @@ struct State {
     idle: u64,
     results: GuidedResults,
     findings: Vec<Finding>,
-    /// The branches that are or were the shortest of a finding, by their numbers.
+    restarts: Vec<RestartWarning>,
+    /// The branches that are or were the shortest of a finding, or the first with an exit, by their numbers.
     failed: BTreeMap<u64, (Scenario, FaultPlan)>,
 }
 
@@ -66,6 +68,12 @@ enum Next {
 }
 
 impl State {
+    /// Whether this branch gets a reproducer, unless a better one follows.
+    fn needs_run_of(&self, branch: u64) -> bool {
+        let of_exits = self.restarts.iter().flat_map(|warning| &warning.reasons).map(|example| example.branch);
+        self.findings.iter().map(|finding| finding.cheapest.branch).chain(of_exits).any(|it| it == Some(branch))
+    }
+
     /// The next run with its number. As long as there is nothing to branch from, trunks become ever rarer.
     fn next(&mut self) -> Option<(u64, Next)> {
         let (seed, due) = self.next_trunk;
@@ -89,7 +97,7 @@ impl GuidedSearch {
     pub fn of(job: &Job<'_>, first: Seed) -> Option<Self> {
         let scenario = job.document.resolve(first).ok().filter(|_| job.runner.has_anchors())?;
         let is_wanted = scenario.faults.anchored != Some(Ratio::NEVER) && scenario.expect == Expect::Holds;
-        let (results, findings, failed) = Default::default();
+        let (results, findings, restarts, failed) = Default::default();
         let state = State {
             frontier: Frontier::new(first),
             next_trunk: (first, 0),
@@ -97,6 +105,7 @@ impl GuidedSearch {
             idle: 0,
             results,
             findings,
+            restarts,
             failed,
         };
         (is_wanted && job.max_seeds().is_none()).then(|| Self(Mutex::new(state)))
@@ -113,7 +122,7 @@ impl GuidedSearch {
         GuidedResults { moments: state.frontier.moments() as u64, ..state.results.clone() }
     }
 
-    /// The scenario and the plan of a branch that a finding names as its shortest run. Only the plan has all faults.
+    /// The scenario and the plan of a branch that a finding or a warning names. Only the plan has all faults.
     #[must_use]
     pub fn run_of(&self, branch: u64) -> Option<(Scenario, FaultPlan)> {
         self.state().failed.get(&branch).cloned()
@@ -121,6 +130,10 @@ impl GuidedSearch {
 
     pub(super) fn findings(&self) -> Vec<Finding> {
         self.state().findings.clone()
+    }
+
+    pub(super) fn restarts(&self) -> Vec<RestartWarning> {
+        self.state().restarts.clone()
     }
 
     pub(super) fn has_found(&self) -> bool {
@@ -160,17 +173,17 @@ impl GuidedSearch {
         let found = Finding::of(&SeedResult::of(branch.seed(), &scenario.expect, &result.outcome));
         let mut state = self.state();
         state.results.branches += 1;
-        let Some(found) = found.map(|finding| finding.of_branch(number)) else {
-            state.frontier.add(branch, &result.outcome.plan.timeline, &route);
-            return Ok(None);
-        };
-        let known = state.findings.len();
-        finding::merge(&mut state.findings, vec![found.clone()]);
-        if state.findings.iter().any(|finding| finding.cheapest.branch == Some(number)) {
+        let (found, known) = (found.map(|finding| finding.of_branch(number)), state.findings.len());
+        finding::merge(&mut state.findings, Vec::from_iter(found.clone()));
+        restarts::merge(&mut state.restarts, restarts::of_run(branch.seed(), Some(number), &result.outcome));
+        if state.needs_run_of(number) {
             let stated = job.prepare(branch.seed())?.0.faults;
             state.failed.insert(number, (without_drawn_faults(scenario, &Stated::new(&stated)), plan));
         }
-        Ok((state.findings.len() > known).then(|| Box::new(found)))
+        if found.is_none() {
+            state.frontier.add(branch, &result.outcome.plan.timeline, &route);
+        }
+        Ok(found.filter(|_| state.findings.len() > known).map(Box::new))
     }
 }
 

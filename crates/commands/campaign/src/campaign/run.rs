@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::pairs;
+use super::restarts::{self, RestartWarning};
 use super::suite_run::{SuiteRun, is_injected};
 use crate::runner::{DrawnRun, RunOptions, Runner, prepare, runner_for};
 use seedstorm_base::ids::NodeNames;
@@ -71,6 +72,8 @@ pub struct SeedResult {
     pub by_operation: BTreeMap<String, OperationCounts>,
     /// Its warnings.
     pub warnings: Vec<String>,
+    /// The exits after which a restart policy has started the program again.
+    pub restarts: Vec<RestartWarning>,
     /// The median time from the first attempt of an answered operation to its answer.
     pub latency: Option<Span>,
     /// The switches of the protocol and what `one_of` drew for it, each as `path = value`.
@@ -276,6 +279,7 @@ impl SeedResult {
             facts: outcome.facts.clone(),
             by_operation: outcome.by_operation.clone(),
             warnings: outcome.warnings(),
+            restarts: restarts::of_run(seed, None, outcome),
             latency: median(&outcome.clients.service_time.ended),
             settings: Vec::new(),
             assertions: outcome.assertions.clone(),
@@ -317,6 +321,7 @@ impl SeedResult {
             facts: Vec::new(),
             by_operation: BTreeMap::new(),
             warnings: Vec::new(),
+            restarts: Vec::new(),
             latency: None,
             settings: Vec::new(),
             assertions: Assertions::new(),

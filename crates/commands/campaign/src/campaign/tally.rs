@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::finding::{self, Disturbance, Finding};
 use super::pairs::{self, Together};
+use super::restarts::{self, RestartWarning};
 use super::run::SeedResult;
 use super::seen;
 use super::suite::SuiteTally;
@@ -60,6 +61,9 @@ pub struct Tally {
     /// The warnings of the runs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<RunWarning>,
+    /// The exits after which a restart policy has started the program again, by service.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub restarts: Vec<RestartWarning>,
     /// The number of runs in which each thing happened: `fault crash` took effect, `check log_matching` was not
     /// vacuous, `fact elected` was reported, a run was `empty` or `excused`, a node `refused` to run, and a property
     /// was `violated` as the scenario expects.
@@ -144,6 +148,7 @@ impl Tally {
         self.add_operations(&run.by_operation);
         self.add_assertions(&run.assertions);
         warnings::merge(&mut self.warnings, warnings::of_run(run.seed, &run.warnings));
+        restarts::merge(&mut self.restarts, run.restarts.clone());
         let facts: Vec<String> = run.facts.iter().map(|(fact, _)| seen::fact(fact)).collect();
         pairs::add(&mut self.together, &run.settings, &facts);
         self.merge_expected(Finding::expected(run));
@@ -170,6 +175,7 @@ impl Tally {
         self.add_operations(&other.by_operation);
         self.add_assertions(&other.assertions);
         warnings::merge(&mut self.warnings, other.warnings);
+        restarts::merge(&mut self.restarts, other.restarts);
         pairs::merge(&mut self.together, &other.together);
         self.merge_expected(other.expected);
         finding::merge(&mut self.findings, other.findings);

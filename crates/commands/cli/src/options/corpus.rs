@@ -11,6 +11,7 @@ use crate::pipeline::files::Files;
 use crate::pipeline::reproducer_file::{create_reproducer, file_name};
 use crate::report::campaign::text;
 use crate::report::run::replay_diff::{CHECKER_DIFFERS, has_confined_checker};
+use crate::report::run::summary;
 use crate::terminal::console::Console;
 use crate::terminal::error::CliError;
 use crate::terminal::interrupt;
@@ -102,7 +103,7 @@ impl<'a> Corpus<'a> {
         let Some(CheckedCase { mut case, as_stored, failing_variation }) = checked else { return Ok(None) };
         if let Some(outcome) = as_stored.filter(|_| !case.is_stale()) {
             // Parts of the saved plan may no longer take effect.
-            outcome.warnings().iter().for_each(|note| self.console.print_note(&format!("{}: {note}", case.file)));
+            summary::notes(&outcome).iter().for_each(|note| self.console.print_note(&format!("{}: {note}", case.file)));
             if has_checker && digest == Some(outcome.digest) && outcome.failure().is_none() {
                 self.console.print_warning(&format!("{}: {CHECKER_DIFFERS}", case.file));
             }

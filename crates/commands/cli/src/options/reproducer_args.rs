@@ -52,9 +52,9 @@ impl ReproducerArgs {
     }
 
     /// Whether to write a reproducer. A run that exceeded its event budget may be very long, so its reproducer is only
-    /// written with `--keep`.
+    /// written with `--keep`. The warning about an exit and a restart has a reproducer too.
     pub(crate) fn should_write(&self, outcome: &Outcome) -> bool {
-        self.keep || outcome.violation.is_some() && !outcome.is_endless()
+        self.keep || (outcome.violation.is_some() || !outcome.restarts.is_empty()) && !outcome.is_endless()
     }
 
     /// Writes a reproducer. Without `--out`, a failure to write is only a note, so that the violation is still

@@ -1,5 +1,6 @@
 //! A case is a failing run with its files. Failing seeds, failed tests and broken calls all become cases.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
@@ -17,7 +18,8 @@ use seedstorm_model::fault::FaultEntry;
 
 use super::budget::{Budget, Clock, TimeLimit};
 use super::files::Files;
-use super::reproducer_file::file_name;
+use super::reproducer_file::{file_name, name_part};
+use crate::report::files::REPRODUCER_SUFFIX;
 use crate::terminal::error::CliError;
 use crate::terminal::events::Listener;
 use crate::terminal::shell::{command, quote};
@@ -109,8 +111,20 @@ impl<'a> Pipeline<'a> {
 
     /// The name for the file of a failing seed. Scenarios in different directories may share its first part.
     pub(super) fn name_of(&self, reproducer: &Reproducer) -> String {
-        let stem = Path::new(self.file()).file_stem().map_or("scenario".into(), |stem| stem.to_string_lossy());
-        format!("{stem}-{}", file_name(reproducer))
+        format!("{}-{}", self.file_stem(), file_name(reproducer))
+    }
+
+    fn file_stem(&self) -> Cow<'_, str> {
+        Path::new(self.file()).file_stem().map_or("scenario".into(), |stem| stem.to_string_lossy())
+    }
+
+    /// Saves a run in which this service has exited and restarted. Returns its path, and the command that replays it.
+    pub(super) fn save_exit(&self, service: &str, reproducer: &Reproducer) -> Result<(String, String), CliError> {
+        let seed = reproducer.seed.map_or_else(String::new, |seed| format!("-{seed}"));
+        let name = format!("{}-{}-restarted{seed}{REPRODUCER_SUFFIX}", self.file_stem(), name_part(service));
+        let file = self.files.save(&name, reproducer)?.0.display().to_string();
+        let replay = command(&format!("replay {}", quote(&file)));
+        Ok((file, replay))
     }
 
     pub(super) fn save(&self, kind: Kind, name: &str, reproducer: Reproducer) -> Result<Case, CliError> {

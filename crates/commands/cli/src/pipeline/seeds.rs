@@ -14,11 +14,12 @@ use seedstorm_campaign::calls::Pause;
 use seedstorm_campaign::campaign::suite::select_test;
 use seedstorm_campaign::campaign::{
     self, CampaignOptions, CampaignOutcome, CoverageGap, FailingRun, Finding, GuidedSearch, ProgressListener, Recheck,
-    SeedResult, StopReason,
+    RestartExample, RestartWarning, SeedResult, StopReason,
 };
 use seedstorm_kernel::panics::catch_panic;
-use seedstorm_kernel::scenario::Reproducer;
+use seedstorm_kernel::scenario::{Reproducer, Scenario};
 use seedstorm_kernel::sim::{Failure, FailureIdentity};
+use seedstorm_model::fault::FaultPlan;
 use seedstorm_oracle::results::Gap;
 
 use super::broken_calls::BrokenCalls;
@@ -130,14 +131,35 @@ impl<'a> Seeds<'a> {
         budget.with_seeds(|stop| campaign::run_rechecking((job, self.guided.as_ref()), &options, place, (stop, self)))
     }
 
+    /// The scenario and the plan of a seed, or of the branch with this number.
+    fn run_of(&self, seed: Seed, branch: Option<u64>) -> Result<(Scenario, FaultPlan), CliError> {
+        match branch.and_then(|branch| self.guided.as_ref()?.run_of(branch)) {
+            Some(run) => Ok(run),
+            None => Ok(catch_panic(|| self.pipeline.job.prepare(seed)).map_err(|it| panicked_at_start(seed, &it))??),
+        }
+    }
+
+    /// Saves a run for each reason of a service's exits. A directory that is not writable must not fail a gate that
+    /// passes, and the warning still names the seed.
+    pub(super) fn save_exits(&self, RestartWarning { service, reasons, .. }: &mut RestartWarning) {
+        for example in reasons {
+            let RestartExample { seed, branch, digest, events, failure, .. } = example.clone();
+            let saved = self.run_of(seed, branch).and_then(|(scenario, plan)| {
+                let run = reproducer_of(self.pipeline.job.runner, seed, (&scenario, &plan), (failure, digest, events));
+                self.pipeline.save_exit(service, &Reproducer { seed: branch.is_none().then_some(seed), ..run })
+            });
+            match saved {
+                Ok((path, replay)) => (example.reproducer, example.replay) = (Some(path), Some(replay)),
+                Err(error) => self.pipeline.listener.on(Event::NotSaved(&error.message)),
+            }
+        }
+    }
+
     /// Saves the cheapest run of a finding, without repeating it.
     pub(super) fn save(&self, finding: &Finding) -> Result<Case, CliError> {
         let (job, FailingRun { seed, branch, events, digest, at, evidence, .. }) =
             (self.pipeline.job, finding.cheapest.clone());
-        let (mut scenario, plan) = match branch.and_then(|branch| self.guided.as_ref()?.run_of(branch)) {
-            Some(run) => run,
-            None => catch_panic(|| job.prepare(seed)).map_err(|panic| panicked_at_start(seed, &panic))??,
-        };
+        let (mut scenario, plan) = self.run_of(seed, branch)?;
         let failure = Failure { property: finding.name().to_owned(), kind: finding.shape.fault, at, evidence };
         select_test(&mut scenario, &failure)?;
         let reproducer = reproducer_of(job.runner, seed, (&scenario, &plan), (Some(failure), digest, events));

@@ -173,6 +173,9 @@ impl<'a> Found<'a> {
             Ok(cases) => self.of_seeds = cases,
             Err(error) => self.errors.push(error),
         }
+        for warning in &mut self.results.tally.restarts {
+            seeds.save_exits(warning);
+        }
         self.remove_replaced();
         self.pipeline.listener.on(Event::SearchEnded(&self.results));
     }

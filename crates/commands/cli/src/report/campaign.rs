@@ -16,6 +16,7 @@ pub mod junit;
 pub mod kill_matrix;
 mod kill_matrix_chart;
 pub(crate) mod page;
+mod restarts;
 pub mod shrink;
 mod suite;
 #[cfg(all(test, feature = "junit"))]

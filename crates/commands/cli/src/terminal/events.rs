@@ -73,6 +73,8 @@ pub(crate) enum Event<'a> {
     CallDismissed(&'a CallFinding),
     /// The findings are saved, but not yet explained or shrunk.
     SearchEnded(&'a ScenarioResults),
+    /// The reproducer of a warning cannot be written, for this reason.
+    NotSaved(&'a str),
     ShrunkWithNote {
         path: &'a Path,
         note: &'a str,
@@ -107,6 +109,7 @@ impl Event<'_> {
             }
             Self::CallsRecorded { workload, has_time } => vec![workload_text(workload, has_time)],
             Self::NoHistory(why) => vec![why.to_owned()],
+            Self::NotSaved(why) => vec![format!("no reproducer was written: {why}")],
             Self::NoTestPassed => vec!["no call is broken, because no test is known to pass".to_owned()],
             Self::NoCallToBreak(calls) => vec![format!("only timing is tested, because {}", why_no_point(calls))],
             _ => Vec::new(),

@@ -207,6 +207,7 @@ impl Outcome {
             recovery,
             measures,
             notes,
+            restarts,
             is_unconnected,
             unused_services,
             occurrences,
@@ -224,6 +225,7 @@ impl Outcome {
         self.assertions = assertions;
         self.failed_tests = failed_tests;
         self.tests = tests;
+        self.restarts = restarts;
         self.unconnected = is_unconnected;
         self.unused_services = unused_services;
         self.occurrences = occurrences;

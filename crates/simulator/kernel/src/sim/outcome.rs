@@ -18,7 +18,7 @@ use seedstorm_base::ids::{NodeSet, OpId};
 use seedstorm_base::rng::Digest;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_history::operations::Answer;
-use seedstorm_model::failure::{FailureCause, in_current_words};
+use seedstorm_model::failure::{FailureCause, ServiceRestarts, in_current_words};
 use seedstorm_model::fault::coverage::FaultCoverage;
 use seedstorm_model::fault::{DrawOverride, FaultPlan, MessageOverride};
 use seedstorm_model::orchestrator::{Assertions, ReportedTest};
@@ -61,6 +61,9 @@ pub struct Outcome {
     /// The single tests that the test commands have run, in their order. Some runners name only the failed ones.
     #[serde(skip)]
     pub tests: Vec<ReportedTest>,
+    /// The exits after which a restart policy has started the program again, by service.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub restarts: Vec<ServiceRestarts>,
     /// The delays that `jitter` faults have caused, in their order.
     #[serde(skip)]
     pub delays: Vec<Delay>,
@@ -245,6 +248,7 @@ impl Outcome {
             assertions: Assertions::new(),
             failed_tests: Vec::new(),
             tests: Vec::new(),
+            restarts: Vec::new(),
             delays: Vec::new(),
             unreached: Vec::new(),
             occurrences: Occurrences::default(),

@@ -118,7 +118,7 @@ impl FailureCause {
 
     /// Whether a run of possibly edited code shows a stored failure of the same property again.
     ///
-    /// A stored failure without a case matches any case. One of a protocol's own check matches every failure, because
+    /// A stored failure without a case or a message matches any. One of a protocol's own check matches every failure, because
     /// the protocol may have reworded its evidence.
     #[must_use]
     pub fn recurs(stored: &Evidence, now: &Evidence) -> bool {
@@ -141,7 +141,16 @@ impl FailureCause {
             (Some(old), Some(new)) => old.recurs_as(&new),
             (old, _) => old.is_none(),
         };
-        matches!(old, Self::Other { .. }) || old == new && is_same_case
+        let (old_message, new_message) = (old.take_message(), new.take_message());
+        let is_same_message = old_message.is_none() || old_message == new_message;
+        matches!(old, Self::Other { .. }) || old == new && is_same_case && is_same_message
+    }
+
+    fn take_message(&mut self) -> Option<String> {
+        match self {
+            Self::Exit { message, .. } | Self::NotRecovered { message, .. } => message.take(),
+            _ => None,
+        }
     }
 
     fn service(&mut self) -> Option<&mut String> {
@@ -177,7 +186,8 @@ impl FailureCause {
         let (host, what) = kind.split_once(' ')?;
         let service = without_replica(host);
         if let Some(status) = exit_of_0_4(what) {
-            return Some(Self::Exit { service, status, has_served: evidence.get("exited").is_none(), case: None });
+            let has_served = evidence.get("exited").is_none();
+            return Some(Self::Exit { service, status, has_served, case: None, message: None });
         }
         let symptom = match what.split_once(" within ")?.0 {
             "has not finished" => Symptom::Unfinished,
@@ -185,7 +195,7 @@ impl FailureCause {
             "has not stayed up" => Symptom::Unstable,
             _ => return None,
         };
-        Some(Self::NotRecovered { service, symptom })
+        Some(Self::NotRecovered { service, symptom, message: None })
     }
 }
 
@@ -246,8 +256,23 @@ mod tests {
     use crate::failure::{NotRecovered, ServiceExit};
 
     fn exit(service: &str, exit: Exit, last_output: &str) -> Evidence {
-        ServiceExit { service, host: service, exit, program: "db", last_output, has_served: true, hint: None }
-            .evidence()
+        exit_with(service, exit, last_output, "")
+    }
+
+    fn exit_with(service: &str, exit: Exit, last_output: &str, message: &str) -> Evidence {
+        let (host, program) = (service, "db");
+        ServiceExit { service, host, exit, program, last_output, message, has_served: true, hint: None }.evidence()
+    }
+
+    #[test]
+    fn exits_differ_by_their_message_unless_a_stored_one_has_none() {
+        let [log, snapshot, stored] =
+            ["no log", "no snapshot", ""].map(|message| exit_with("db", Exit::Code(1), "", message));
+        assert_ne!(FailureCause::of(&log), FailureCause::of(&snapshot));
+        assert!(FailureCause::recurs(&log, &log) && !FailureCause::recurs(&log, &snapshot));
+        assert!(FailureCause::recurs(&stored, &log) && FailureCause::recurs(&stored, &snapshot));
+        let crash = |message| FailureCause::of(&exit_with("db", Exit::Signal(11), "", message));
+        assert_eq!(crash("ready"), crash("compacting"));
     }
 
     fn of_0_4(kind: &str, value: &str) -> Evidence {
@@ -339,7 +364,8 @@ mod tests {
         assert!(!FailureCause::recurs(&renamed, &exit("cache", Exit::Signal(11), "").node(NodeId(0))));
 
         let (node, symptom, within) = (NodeId(0), Symptom::Unstable, Span::secs(5));
-        let now = NotRecovered { node, service: "db", host: "db-1", symptom, within, detail: "" }.evidence();
+        let now = NotRecovered { node, service: "db", host: "db-1", symptom, within, detail: "", message: "no log" }
+            .evidence();
         assert!(FailureCause::recurs(&of_0_4("db-2 has not stayed up within 60s", "last exit"), &now));
         assert!(!FailureCause::recurs(&of_0_4("db-2 has not finished within 60s", "last exit"), &now));
     }

@@ -271,13 +271,13 @@ fn without_values(message: &str) -> String {
 }
 
 /// Compiles each pattern only once.
-fn regex(pattern: &'static str) -> Regex {
+pub(super) fn regex(pattern: &'static str) -> Regex {
     static COMPILED: Mutex<BTreeMap<&str, Regex>> = Mutex::new(BTreeMap::new());
     let compile = || Regex::new(pattern).expect("the patterns of this module are valid");
     COMPILED.lock().unwrap_or_else(PoisonError::into_inner).entry(pattern).or_insert_with(compile).clone()
 }
 
-fn group<'a>(captures: &Captures<'a>, name: &str) -> &'a str {
+pub(super) fn group<'a>(captures: &Captures<'a>, name: &str) -> &'a str {
     captures.name(name).map_or("", |found| found.as_str())
 }
 

@@ -3,6 +3,7 @@
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Span;
 
+use super::exit_message::constant_words;
 use super::{Exit, FailureCause, Symptom, TestCase};
 use crate::evidence::{CAUSE, Evidence};
 
@@ -40,6 +41,8 @@ pub struct ServiceExit<'a> {
     pub program: &'a str,
     /// The last lines that it has printed, separated by semicolons.
     pub last_output: &'a str,
+    /// The line with which it has said why it ends, or an empty string.
+    pub message: &'a str,
     /// Whether it has answered any request. Use `true` if that is not known.
     pub has_served: bool,
     /// Advice for the user.
@@ -50,7 +53,7 @@ impl ServiceExit<'_> {
     /// Its evidence, without a node.
     #[must_use]
     pub fn evidence(&self) -> Evidence {
-        let Self { service, host, exit, program, last_output, has_served, hint } = *self;
+        let Self { service, host, exit, program, last_output, message, has_served, hint } = *self;
         let mut evidence = Evidence::new(&format!("{host} {exit}")).text(LAST_OUTPUT, or_none(last_output));
         if let Some(hint) = hint {
             evidence = evidence.text("hint", hint.to_owned());
@@ -63,7 +66,9 @@ impl ServiceExit<'_> {
         // An uncaught error ends a program with an error code or an abort. Before any other end, it was handled.
         let may_be_uncaught = exit.is_error_code() || exit.is_abort();
         let case = may_be_uncaught.then(|| TestCase::of_error(&last_output.replace("; ", "\n"), false)).flatten();
-        FailureCause::Exit { service: service.to_owned(), status: exit, has_served, case }.add_to(evidence)
+        // A program that a signal ends has had no time for a message.
+        let message = constant_words(message).filter(|_| may_be_uncaught || exit == Exit::Code(0));
+        FailureCause::Exit { service: service.to_owned(), status: exit, has_served, case, message }.add_to(evidence)
     }
 }
 
@@ -143,20 +148,23 @@ pub struct NotRecovered<'a> {
     pub within: Span,
     /// The last output of its health check if it is [unhealthy](Symptom::Unhealthy), and otherwise its last exit.
     pub detail: &'a str,
+    /// The message of that exit, or an empty string.
+    pub message: &'a str,
 }
 
 impl NotRecovered<'_> {
     /// Its evidence.
     #[must_use]
     pub fn evidence(&self) -> Evidence {
-        let Self { node, service, host, symptom, within, detail } = *self;
+        let Self { node, service, host, symptom, within, detail, message } = *self;
         let (what, label) = match symptom {
             Symptom::Unfinished => ("has not finished", "last exit"),
             Symptom::Unhealthy => ("has not passed its health check", LAST_OUTPUT),
             Symptom::Unstable => ("has not stayed up", "last exit"),
         };
         let evidence = Evidence::new(&format!("{host} {what} within {within}")).node(node).text(label, or_none(detail));
-        FailureCause::NotRecovered { service: service.to_owned(), symptom }.add_to(evidence)
+        FailureCause::NotRecovered { service: service.to_owned(), symptom, message: constant_words(message) }
+            .add_to(evidence)
     }
 }
 

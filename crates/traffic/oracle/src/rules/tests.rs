@@ -111,8 +111,13 @@ fn a_failed_assertion_is_identified_by_its_property() {
 #[test]
 fn a_crash_is_described_without_its_property() {
     let case = Case::new(USUAL, DOUBLED);
-    let cause =
-        FailureCause::Exit { service: "api".to_owned(), status: Exit::Signal(11), has_served: true, case: None };
+    let cause = FailureCause::Exit {
+        service: "api".to_owned(),
+        status: Exit::Signal(11),
+        has_served: true,
+        case: None,
+        message: None,
+    };
     let values = vec![("seedstorm.cause".to_owned(), json::to_string(&cause))];
     let evidence = Evidence { values, ..Evidence::new("api crashed with SIGSEGV") };
     let violation = Violation { property: "no_exit".to_owned(), at: Time::ZERO, evidence };

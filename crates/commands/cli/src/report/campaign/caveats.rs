@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::text::branch_count;
+use crate::report::restarts::after_verdict;
 use crate::report::terminal::{TextReport, TextStyle, count, plural};
 use seedstorm_campaign::campaign::{MissingPair, RunWarning, ScenarioResults};
 use seedstorm_kernel::sim::NO_QUORUM;
@@ -15,6 +16,7 @@ pub(super) fn add_notes(out: &mut TextReport, scenarios: &[ScenarioResults]) {
     if !idle.is_empty() {
         out.row_in(TextStyle::Warning, "note", &format!("fault points that were never hit: {}", idle.join(", ")));
     }
+    super::restarts::add_warnings(out, scenarios);
     add_warnings(out, scenarios);
     add_missing_pairs(out, scenarios);
     for scenario in scenarios {
@@ -90,8 +92,8 @@ fn add_missing_pairs(out: &mut TextReport, scenarios: &[ScenarioResults]) {
     }
 }
 
-/// What follows a verdict if checks had no result, if violations were only counted, if all runs have a warning, or if
-/// a timeout is too short for the network.
+/// What follows a verdict if checks had no result, if violations were only counted, if all runs have a warning, if a
+/// timeout is too short for the network, or if services have exited and restarted.
 pub(super) fn undecided(scenarios: &[ScenarioResults]) -> String {
     let unknown = sums(scenarios.iter().flat_map(|scenario| &scenario.tally.unknown));
     let sentence = |(name, times)| format!("; but {name} had no verdict {}", plural(times, "time"));
@@ -107,12 +109,14 @@ pub(super) fn undecided(scenarios: &[ScenarioResults]) -> String {
     let findings = scenarios.iter().flat_map(|scenario| &scenario.tally.findings);
     let tight = findings.filter_map(|finding| finding.kept.as_ref()?.tight_timeout.as_ref());
     let tight: BTreeSet<String> = tight.map(|tight| format!("; {}", tight.summary())).collect();
+    let restarts = scenarios.iter().flat_map(|scenario| &scenario.tally.restarts);
     unknown
         .into_iter()
         .map(sentence)
         .chain(tight)
         .chain(counted)
         .chain(everywhere.into_iter().filter(|_| scenarios.len() == 1))
+        .chain([after_verdict(restarts.map(|it| (&it.service, it.exits)))])
         .collect()
 }
 

@@ -52,6 +52,7 @@ pub(super) fn of_scenario(scenario: &ScenarioResults) -> Vec<Entry<'_>> {
         let summary = format!("met an injected error: {}", finding.first.evidence.get(REASON).unwrap_or_default());
         all.push(Entry { kind: Kind::Warning, section: Some(INJECTED), summary, ..of_finding(finding, scenario) });
     }
+    all.extend(super::restarts::entries(scenario));
     let obstacles = failed_tests::obstacles(scenario);
     all.extend(obstacles.map(|text| Entry { section: Some(OBSTACLES), ..Entry::remark(Kind::Obstacle, text) }));
     all.extend(calls::warnings(scenario).iter().map(|group| of_similar_warnings(group, scenario)));

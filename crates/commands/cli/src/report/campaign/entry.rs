@@ -31,6 +31,8 @@ pub(super) enum Kind {
     Stale,
     /// Something that the tests needed, and that the simulation did not have.
     Obstacle,
+    /// A service has exited, and its restart policy has started it again.
+    Restart,
     /// A warning of single runs.
     Caveat,
     /// An accepted finding that no longer occurs.
@@ -60,6 +62,7 @@ impl Kind {
             Self::Failure(_) | Self::Regression(_) | Self::Nondeterminism | Self::Unusable => Severity::Error,
             Self::Vacuous | Self::Unknown => Severity::Error,
             Self::Unconfirmed | Self::Warning | Self::Stale | Self::Obstacle | Self::Caveat => Severity::Warning,
+            Self::Restart => Severity::Warning,
             Self::Outdated | Self::Note | Self::Coverage | Self::TooFew => Severity::Note,
             Self::Skipped | Self::Accepted | Self::Passed => Severity::Note,
         }
@@ -85,7 +88,7 @@ impl Kind {
             Self::Unusable => "unusable",
             Self::Vacuous => "vacuous",
             Self::Unknown => "unknown",
-            Self::Warning | Self::Obstacle | Self::Caveat => "warning",
+            Self::Warning | Self::Obstacle | Self::Restart | Self::Caveat => "warning",
             Self::Unconfirmed => "unconfirmed",
             Self::Stale => "stale",
             Self::Outdated | Self::Note => "note",
@@ -186,6 +189,11 @@ impl Entry<'_> {
 
     pub(super) fn is_error(&self) -> bool {
         self.kind.severity() == Severity::Error
+    }
+
+    /// Whether the summaries of CI systems have its details.
+    pub(super) fn needs_details(&self) -> bool {
+        self.is_error() || self.kind == Kind::Restart
     }
 
     pub(super) fn is_finding(&self) -> bool {

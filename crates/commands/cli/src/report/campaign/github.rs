@@ -31,7 +31,7 @@ pub(crate) fn annotations_with(results: &Results, in_repository: &dyn Fn(&str) -
     for (file, entry) in &all {
         let (list, level) = match entry.kind {
             _ if entry.is_error() => (&mut errors, "error"),
-            Kind::Unconfirmed | Kind::Warning | Kind::Stale => (&mut others, "warning"),
+            Kind::Unconfirmed | Kind::Warning | Kind::Restart | Kind::Stale => (&mut others, "warning"),
             Kind::Outdated => (&mut others, "notice"),
             _ => continue,
         };
@@ -96,11 +96,11 @@ pub fn summary(results: &Results) -> String {
     if files.is_empty() { text } else { format!("{text}\n### Other files\n{files}") }
 }
 
-/// An entry as an item of a list. Only errors have their details.
+/// An entry as an item of a list.
 fn item(entry: &Entry<'_>) -> String {
     let line = escape(&entry.in_one_line());
     match entry.plain_details() {
-        details if entry.is_error() && !details.is_empty() => format!("\n- **{line}**\n{}", code_block(&details)),
+        details if entry.needs_details() && !details.is_empty() => format!("\n- **{line}**\n{}", code_block(&details)),
         _ => format!("\n- {line}\n"),
     }
 }

@@ -83,7 +83,7 @@ fn scenario_suite(scenario: &ScenarioResults) -> TestSuite {
     }
     cases.push(case("determinism", Subject::Determinism, TestCaseStatus::success()));
     let mut seen = case("seen", Subject::Coverage, TestCaseStatus::success());
-    let remarks: Vec<String> = entries.iter().filter(|entry| !entry.is_error()).map(Entry::in_one_line).collect();
+    let remarks: Vec<String> = entries.iter().filter(|entry| !entry.is_error()).map(remark).collect();
     if !remarks.is_empty() {
         seen.set_system_out(remarks.join("\n"));
     }
@@ -92,6 +92,11 @@ fn scenario_suite(scenario: &ScenarioResults) -> TestSuite {
     suite.add_property(("seeds", tally.runs.to_string().as_str()));
     suite.add_property(("says", proven(scenario).as_str()));
     suite
+}
+
+fn remark(entry: &Entry<'_>) -> String {
+    let line = entry.in_one_line();
+    if entry.needs_details() { format!("{line}\n{}", entry.plain_details()) } else { line }
 }
 
 /// The status of an assertion without an entry. A run reports only one of its failed assertions, so it may still have

@@ -11,6 +11,7 @@ use super::answer_page::{self, row};
 use super::page::{MAX_PAGE_BYTES, Page};
 use super::{chance_chart, story, verdict};
 use crate::report::html::{Escaped, THEME, filled};
+use crate::report::restarts;
 use seedstorm_account::difference::{Difference, StoryLine};
 use seedstorm_base::ids::NodeId;
 use seedstorm_campaign::campaign::answer::Answer;
@@ -34,6 +35,13 @@ pub(crate) struct AccountPage<'a> {
     pub(crate) why: &'a str,
 }
 
+/// The warnings about exits and restarts. The header of a failing run already has the command that replays it.
+fn restart_warnings(Page { outcome, replay, .. }: &Page<'_>) -> String {
+    let rows: String = outcome.restarts.iter().map(|it| row("warning", &restarts::of_run(it))).collect();
+    let replay = if outcome.violation.is_none() { row("replay it", replay) } else { String::new() };
+    if rows.is_empty() { rows } else { format!("<dl>\n{rows}{replay}</dl>\n") }
+}
+
 impl AccountPage<'_> {
     /// What the first screen of a terminal has, except for the differences.
     fn header(&self, answer: &Answer, page: &Page<'_>) -> String {
@@ -48,12 +56,12 @@ impl AccountPage<'_> {
         let (Self { diagnosis, chances, .. }, names, outcome) = (*self, page.run.names(), page.outcome);
         let (story, answer) = (diagnosis.story.as_ref(), story::answer(diagnosis, outcome, &names, story::LONG));
         let mut parts = page.common_parts(chances, answer.as_ref().map(|answer| &*answer.title));
-        let mut kept = BTreeSet::new();
+        let (mut kept, mut header) = (BTreeSet::new(), String::new());
         if let Some((story, answer)) = story.zip(answer) {
             let in_log = |line: &StoryLine| (line.difference != Difference::Missing).then_some(line.index);
             let entries: Vec<Option<usize>> = story.lines.iter().map(in_log).collect();
             kept.extend(entries.iter().copied().chain(story.rows.iter().map(|row| row.failing)).flatten());
-            parts.push(("evidence", self.header(&answer, page)));
+            header = self.header(&answer, page);
             parts.push(("story", answer_page::differences(&answer, "h2", &entries)));
             parts.push(("runs", answer_page::side_by_side(diagnosis, story, &names)));
         }
@@ -67,6 +75,7 @@ impl AccountPage<'_> {
         });
 
         parts.extend([
+            ("evidence", header + &restart_warnings(page)),
             ("style", [THEME, include_str!("account_page/page.css"), answer_page::STYLE, chance_chart::STYLE].concat()),
             ("facts", Escaped(facts).to_string()),
             ("account", diagnosis.failing.packed(&kept, MAX_PAGE_BYTES - (2 << 20))),

@@ -36,6 +36,7 @@ pub(crate) fn text(scenario: &Scenario, outcome: &Outcome, format: TextFormat) -
         out.row("times", &format!("ready after {ready}; in other runs, faults follow for {faults}"));
     }
     assertions::add_results(&mut out, &outcome.assertions);
+    super::summary::add_restarts(&mut out, outcome);
     outcome.warnings().iter().for_each(|note| out.row_in(TextStyle::Warning, "note", note));
     out.into_text()
 }

@@ -1,5 +1,6 @@
 //! The results of a run as text: faults, client operations, messages, and how often each invariant was checked.
 
+use crate::report::restarts;
 use crate::report::terminal::{
     Table, TextFormat, TextReport, TextStyle, count, plural, share, short_duration, unknown_note,
 };
@@ -59,15 +60,22 @@ pub(super) fn add_ending(out: &mut TextReport, runner: &dyn Runner, scenario: &S
 }
 
 pub(super) fn add_notes(out: &mut TextReport, runner: &dyn Runner, scenario: &Scenario, outcome: &Outcome) {
-    for note in notes(outcome).into_iter().chain(runner.doubts(scenario)).chain(scenario.warning().map(str::to_owned)) {
+    add_restarts(out, outcome);
+    for note in
+        outcome.warnings().into_iter().chain(runner.doubts(scenario)).chain(scenario.warning().map(str::to_owned))
+    {
         out.row_in(TextStyle::Warning, "note", &note);
     }
+}
+
+pub(super) fn add_restarts(out: &mut TextReport, outcome: &Outcome) {
+    outcome.restarts.iter().for_each(|it| out.row_in(TextStyle::Warning, "warning", &restarts::of_run(it)));
 }
 
 /// Returns warnings about a run, such as reasons why a pass is weak evidence.
 #[must_use]
 pub fn notes(outcome: &Outcome) -> Vec<String> {
-    outcome.warnings()
+    outcome.restarts.iter().map(restarts::of_run).chain(outcome.warnings()).collect()
 }
 
 fn add_facts(out: &mut TextReport, runner: &dyn Runner, scenario: &Scenario, outcome: &Outcome) {

@@ -211,7 +211,12 @@ pub(in crate::report) fn headline(
         RunVerdict::Holds if outcome.empty.is_some() => {
             (TextStyle::Warning, "HOLDS VACUOUSLY: nothing happened before the faults stopped".to_owned())
         }
-        RunVerdict::Holds => passing_headline(absences, outcome),
+        RunVerdict::Holds => {
+            let (style, line) = passing_headline(absences, outcome);
+            let exits =
+                crate::report::restarts::after_verdict(outcome.restarts.iter().map(|it| (&it.service, it.exits)));
+            (if exits.is_empty() { style } else { TextStyle::Warning }, line + &exits)
+        }
         RunVerdict::Broke { kind: FailureKind::Safety, property } if name.is_some_and(|name| name != property) => {
             (TextStyle::Bad, format!("VIOLATED: {}, at {at}", name.unwrap_or(property)))
         }
