@@ -27,6 +27,7 @@ fn every_format_has_the_warning_with_its_messages_and_a_reproducer() {
         assert!(!text.contains("HIDDEN"), "{text}");
     }
     assert!(!files[0].contains("<b>lost") && !files[1].contains("<b>lost"));
+    assert_has(&lab.read("results.json"), &["fail_on_exit"]);
     let reasons = &lab.json("results.json")["scenarios"][0]["restarts"][0]["reasons"];
     assert!(reasons[0]["exits"] == 4 && reasons[1]["reproducer"] == reproducer, "{reasons}");
     assert!(!reasons.to_string().contains("HIDDEN") && !lab.read(reproducer).contains("HIDDEN"));

@@ -41,7 +41,7 @@ pub use finding::{Artifacts, FailingRun, FailingSeed, FailureSignature, Finding}
 pub use frequencies::{FREQUENCIES_FILE, Frequencies, Share};
 pub use guided::{GuidedResults, GuidedSearch};
 pub use pairs::{MissingPair, Together};
-pub use restarts::{RestartExample, RestartWarning};
+pub use restarts::{RESTART_ADVICE, RestartExample, RestartWarning};
 pub use results::{Results, ScenarioResults, Shard};
 pub use run::{Job, SeedResult, SeedVerdict};
 pub use stats::interval;

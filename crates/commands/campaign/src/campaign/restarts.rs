@@ -6,6 +6,9 @@ use seedstorm_base::rng::{Digest, Seed};
 use seedstorm_kernel::sim::{Failure, Outcome};
 use seedstorm_model::failure::{ExitReason, MOST_EXIT_REASONS, ServiceRestarts};
 
+/// How to make these exits violations.
+pub const RESTART_ADVICE: &str = "`fail_on_exit: true` under `x-seedstorm` or `params` makes that a violation";
+
 /// The exits of one service in all runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -20,6 +23,8 @@ pub struct RestartWarning {
     pub branches: u64,
     /// Its different reasons, sorted by their identity.
     pub reasons: Vec<RestartExample>,
+    /// Names the setting that makes these exits violations, for those who read the results as JSON.
+    pub advice: String,
 }
 
 /// One reason for exits, and the first run that has it.
@@ -66,6 +71,7 @@ pub(super) fn of_run(seed: Seed, branch: Option<u64>, outcome: &Outcome) -> Vec<
         runs: branch.is_none().into(),
         branches: branch.is_some().into(),
         reasons: reasons.iter().map(example).collect(),
+        advice: RESTART_ADVICE.to_owned(),
     };
     outcome.restarts.iter().map(warning).collect()
 }

@@ -1,12 +1,13 @@
 //! The words of the warning about exits that a restart policy has followed with a restart.
 
 use super::terminal::plural;
+use seedstorm_campaign::campaign::RESTART_ADVICE;
 use seedstorm_model::failure::{ExitReason, ServiceRestarts};
 
 /// The first sentence. `runs` says in which runs the service has exited, and begins with a space unless it is empty.
 pub(super) fn summary(service: &str, exits: u64, runs: &str) -> String {
     format!(
-        "{service} exited {}{runs}, and its restart policy started it again; `fail_on_exit: true` makes that a violation",
+        "{service} exited {}{runs}, and its restart policy started it again; {RESTART_ADVICE}",
         plural(exits, "time")
     )
 }

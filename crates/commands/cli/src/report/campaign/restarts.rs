@@ -10,7 +10,7 @@ use seedstorm_campaign::campaign::{RestartExample, RestartWarning, ScenarioResul
 
 /// One entry for each service.
 pub(super) fn entries(scenario: &ScenarioResults) -> impl Iterator<Item = Entry<'_>> {
-    scenario.tally.restarts.iter().map(|RestartWarning { service, exits, runs, branches, reasons }| {
+    scenario.tally.restarts.iter().map(|RestartWarning { service, exits, runs, branches, reasons, .. }| {
         let runs = format!(" in {}", how_often([*runs, *branches], scenario));
         let mut entry = Entry::remark(Kind::Restart, restarts::summary(service, *exits, &runs));
         for RestartExample { reason, seed, branch, reproducer, replay, .. } in reasons {
