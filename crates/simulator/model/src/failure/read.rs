@@ -118,8 +118,8 @@ impl FailureCause {
 
     /// Whether a run of possibly edited code shows a stored failure of the same property again.
     ///
-    /// A stored failure without a case or a message matches any. One of a protocol's own check matches every failure, because
-    /// the protocol may have reworded its evidence.
+    /// A stored failure without a case or a message matches any. One of a protocol's own check matches every failure,
+    /// because the protocol may have reworded its evidence.
     #[must_use]
     pub fn recurs(stored: &Evidence, now: &Evidence) -> bool {
         let (mut old, mut new) = (Self::of(stored), Self::of(now));
