@@ -37,11 +37,11 @@ impl Evidence {
         self
     }
 
-    /// Adds a detail.
+    /// Adds a detail, as `Debug` writes it. Of `Some(7)`, readers see only `7`.
     #[must_use]
     #[cold]
     pub fn value(self, name: &str, value: impl fmt::Debug) -> Self {
-        self.text(name, format!("{value:?}"))
+        self.text(name, without_some(&format!("{value:?}")))
     }
 
     /// Adds a detail in words.
@@ -63,6 +63,34 @@ impl Evidence {
     }
 }
 
+/// Replaces each `Some(…)` in the `Debug` text of a value with its content. Quoted strings stay as they are.
+pub(crate) fn without_some(text: &str) -> String {
+    const SOME: &str = "Some(";
+    let (mut plain, mut rest) = (String::new(), text);
+    // For each open parenthesis, whether it is kept.
+    let mut open = Vec::new();
+    let (mut is_quoted, mut is_escaped) = (false, false);
+    while let Some(next) = rest.chars().next() {
+        let is_in_word = plain.ends_with(|last: char| last.is_alphanumeric() || last == '_');
+        if !is_quoted && !is_in_word && rest.starts_with(SOME) {
+            open.push(false);
+            rest = &rest[SOME.len()..];
+            continue;
+        }
+        rest = &rest[next.len_utf8()..];
+        match next {
+            '"' if !is_escaped => is_quoted = !is_quoted,
+            '(' if !is_quoted => open.push(true),
+            _ => {}
+        }
+        is_escaped = next == '\\' && !is_escaped;
+        if is_quoted || next != ')' || open.pop().unwrap_or(true) {
+            plain.push(next);
+        }
+    }
+    plain
+}
+
 impl fmt::Display for Evidence {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.kind)?;
@@ -70,5 +98,18 @@ impl fmt::Display for Evidence {
             write!(f, "{} {name} {value}", if place == 0 { ":" } else { "," })?;
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_value_is_shown_without_some_but_its_strings_are_kept() {
+        let value = (Some(Ok::<_, ()>(Some(r#"a " Some(1) \"#))), [Some((1, 2)), None]);
+        let evidence = Evidence::new("wrong").value("read", value);
+        assert_eq!(evidence.get("read"), Some(r#"(Ok("a \" Some(1) \\"), [(1, 2), None])"#));
+        assert_eq!(without_some("AweSome(1))"), "AweSome(1))");
     }
 }

@@ -3,7 +3,7 @@
 //! The sentences in this file are those of released versions. They must not change with the ones that are written.
 
 use super::{Exit, FailureCause, Symptom, TestCase, signal_number};
-use crate::evidence::{CAUSE, Evidence};
+use crate::evidence::{CAUSE, Evidence, without_some};
 
 /// The name of the value that holds the [last error](crate::process::Process::last_error) in a node's log.
 pub const LAST_ERROR: &str = "last error";
@@ -47,13 +47,14 @@ const REWORDED_VALUES: [[&str; 2]; 10] = [
     ["1 requests", "1 request"],
 ];
 
-/// Replaces the words of version 0.4 in the values of evidence. Apply it to both sides of a comparison, because a
-/// user's protocol may still write these words.
+/// Replaces the words of version 0.4 in the values of evidence, and the `Some(…)` of versions up to 0.6. Apply it to
+/// both sides of a comparison, because a user's protocol may still write these words.
 #[must_use]
 #[cold]
 pub fn in_current_words(evidence: &Evidence) -> Evidence {
     let mut evidence = evidence.clone();
     for (_, text) in &mut evidence.values {
+        *text = without_some(text);
         for [old, new] in &REWORDED_VALUES {
             *text = text.replace(*old, new);
         }

@@ -98,7 +98,7 @@ fn linearizable_rejects_a_stale_read() {
     assert_eq!(
         verdict,
         "the results that clients saw are impossible with a single store: key k0, operation c2#1, asked Get(k0), \
-         answered Some(Value(Some(\"a\"))), possible values [Some(\"b\")]"
+         answered Value(\"a\"), possible values [\"b\"]"
     );
 }
 
