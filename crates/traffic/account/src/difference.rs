@@ -132,6 +132,15 @@ pub enum Difference {
     },
     /// A write was acknowledged, and a later answer does not have its value.
     Acknowledged,
+    /// A write has failed, and a later answer has its value.
+    Refused,
+    /// The result of this operation is impossible.
+    Wrong {
+        /// Whether it has found no value in its key.
+        is_empty: bool,
+        /// The write whose value it has returned, if that had failed.
+        refused: Option<usize>,
+    },
     /// A program or a child process has exited or crashed.
     Exit,
     /// It is no difference, but helps to understand one.

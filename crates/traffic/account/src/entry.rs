@@ -5,6 +5,7 @@ use std::sync::Arc;
 use seedstorm_base::digits::{count, plural};
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::{Span, Time};
+use seedstorm_history::operations::Answer as Outcome;
 use seedstorm_model::process::capture::UnsyncedChange;
 use seedstorm_wire::{Answer, CallKind, Operation, Verb};
 use serde::Serialize;
@@ -106,7 +107,7 @@ pub struct Entry {
     pub(crate) topic: Topic,
 }
 
-/// What an entry of the kind [`Kind::Lifecycle`] or [`Kind::Call`] is about.
+/// What an entry of the kind [`Kind::Lifecycle`], [`Kind::Call`] or [`Kind::Operation`] is about.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Topic {
     #[default]
@@ -120,6 +121,30 @@ pub(crate) enum Topic {
     Replacement,
     /// The fault with this id delays a thread.
     Delay(Box<str>),
+    /// An operation of a client, with its outcome once it has ended.
+    Operation {
+        answer: Option<Outcome>,
+        found: Option<Found>,
+    },
+}
+
+/// What an operation has found in its key.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Found {
+    Nothing,
+    /// The value, as a quoted string of a trace has it.
+    Value(String),
+}
+
+impl Found {
+    /// Reads the reply in a trace, which is the `Debug` text of a store's reply.
+    pub(crate) fn in_reply(reply: &str) -> Option<Self> {
+        let found = ["Answer(Value(", "Answer(Differs("].iter().find_map(|start| reply.strip_prefix(start))?;
+        match found.strip_prefix("Some(\"") {
+            Some(value) => Some(Self::Value(value.strip_suffix("\")))").unwrap_or(value).to_owned())),
+            None => found.starts_with("None").then_some(Self::Nothing),
+        }
+    }
 }
 
 /// How a fault can do harm.

@@ -11,6 +11,7 @@ mod connections;
 pub mod difference;
 mod entry;
 mod faults;
+mod operations;
 mod outline;
 mod payload;
 mod pcap;

@@ -14,7 +14,7 @@ use seedstorm_model::process::site::Call;
 use seedstorm_model::property::Phase;
 
 use crate::connections::Connections;
-use crate::entry::{Account, Entry, Impact, Kind, Topic, rounded};
+use crate::entry::{Account, Entry, Found, Impact, Kind, Topic, rounded};
 use crate::faults;
 use crate::test_runs::TestRuns;
 use crate::text::{LONGEST, clipped, without_colours};
@@ -106,6 +106,7 @@ impl Recorder {
                 let operation = self.operations.remove(id);
                 return self.finish(operation, record.at, record.answer());
             }
+            RecordKind::Reply => return self.note_reply(record.subject()),
             RecordKind::Invoke if !self.operations.contains_key(id) => {
                 let entry = Entry::new(Kind::Operation, place, clipped(record.detail.clone(), LONGEST));
                 self.operations.insert(id.to_owned(), self.timeline.add(Entry { is_unfinished: true, ..entry }));
@@ -173,7 +174,14 @@ impl Recorder {
         if let Some(answer) = answer {
             answer_name(answer).clone_into(&mut entry.outcome);
             entry.is_bad = answer != Answer::Ok;
+            let found = if let Topic::Operation { found, .. } = &mut entry.topic { found.take() } else { None };
+            entry.topic = Topic::Operation { answer: Some(answer), found };
         }
+    }
+
+    fn note_reply(&mut self, (operation, reply): (&str, &str)) {
+        let Some(entry) = self.operations.get(operation).and_then(|&id| self.timeline.get(id)) else { return };
+        entry.topic = Topic::Operation { answer: None, found: Found::in_reply(reply) };
     }
 
     /// Records the next captured event.

@@ -8,6 +8,7 @@ use super::{MOST_OF_A_KIND, Ranks, Selection};
 use crate::blame::{distance, end_of};
 use crate::difference::{Difference, FaultStory};
 use crate::entry::{Entry, Harm, Kind, Purpose, Topic};
+use crate::operations::{Culprit, Reason};
 use crate::outline::Table;
 use crate::subject::identifiers;
 
@@ -124,31 +125,43 @@ impl Selection<'_> {
         self.add(operation, Difference::Context, rank + 7);
     }
 
-    /// Adds the operation that a checker has rejected, and the write that was lost or the reads that reveal that.
+    /// Adds the operation that a checker has rejected, and marks the wrong result and the write that explains it.
     fn add_operations(&mut self, rejected: Option<&str>) {
         let (of, entries) = (self.of, self.entries);
-        let with_ids = |ids: &[&str]| {
-            self.select(&|_, it| {
-                it.kind == Kind::Operation && it.text.split(' ').next().is_some_and(|id| ids.contains(&id))
-            })
+        let is_rejected = |it: &Entry| it.kind == Kind::Operation && it.text.split(' ').next() == rejected;
+        let Some(rejected) = entries.iter().position(is_rejected) else { return };
+        let culprit = Culprit::of(entries, &of.violation.evidence, rejected, &of.witnesses);
+        let refused = match culprit.reason {
+            Reason::Lost(write) => {
+                self.mark(write, Difference::Acknowledged);
+                None
+            }
+            Reason::Refused(write) => Some(self.mark(write, Difference::Refused)),
+            Reason::Other => None,
         };
-        let Some(&rejected) = with_ids(rejected.as_slice()).first() else { return };
-        // A value of the key-value workload consists of the ids of the operations that have written it.
-        let ids_in = |name: &str| identifiers(of.violation.evidence.get(name).unwrap_or_default());
-        let expected: Vec<&str> =
-            ids_in("possible values").filter(|id| !ids_in("answered").any(|it| it == *id)).collect();
-        let is_acknowledged = |&it: &usize| !entries[it].is_bad && !entries[it].is_unfinished;
-        let candidates = if of.witnesses.is_empty() { with_ids(&expected) } else { vec![rejected] };
-        let lost = candidates.into_iter().rfind(is_acknowledged);
-        for index in lost.into_iter().chain([rejected]).chain(of.witnesses.iter().copied()) {
-            // A single request says more than its operation, but one of a pipeline says less.
-            let until = entries[index].until;
-            let requests = self.select(&|it, entry| {
-                it > index && entry.kind == Kind::Request && until.is_some() && entry.until == until
-            });
-            let shown = if let [request] = requests[..] { request } else { index };
-            self.add(shown, if lost == Some(index) { Difference::Acknowledged } else { Difference::Context }, 1);
+        self.mark(culprit.index, Difference::Wrong { is_empty: culprit.has_found_nothing, refused });
+        for index in [rejected].into_iter().chain(of.witnesses.iter().copied()) {
+            self.add(self.line_of(index), Difference::Context, 1);
         }
+    }
+
+    /// The entry that shows an operation. A single request says more than its operation, unless it is in a pipeline.
+    fn line_of(&self, operation: usize) -> usize {
+        let until = self.entries[operation].until;
+        let requests = self.select(&|it, entry| {
+            it > operation && entry.kind == Kind::Request && until.is_some() && entry.until == until
+        });
+        if let [request] = requests[..] { request } else { operation }
+    }
+
+    /// Adds an operation with a difference that replaces any other. Returns the entry that shows it.
+    fn mark(&mut self, operation: usize, difference: Difference) -> usize {
+        let index = self.line_of(operation);
+        self.add(index, difference, 0);
+        if let Some(place) = self.position(index) {
+            self.lines[place].difference = difference;
+        }
+        index
     }
 
     fn add_around(&mut self, fault: &FaultStory, rank: usize) {

@@ -255,6 +255,8 @@ impl Telling<'_> {
             Difference::Overlap { with } => ("overlap", format!("only here, it overlaps {}", self.mention(with))),
             Difference::Overtook { other } => ("overtook", format!("only here, it precedes {}", self.mention(other))),
             Difference::Acknowledged => ("acknowledged", "acknowledged, but missing later".to_owned()),
+            Difference::Refused => ("refused", "refused, but read later".to_owned()),
+            Difference::Wrong { is_empty, refused } => ("wrong", self.why_wrong(is_empty, refused)),
             Difference::Reconnected => ("reconnected", "on a new connection".to_owned()),
             Difference::Resembles { first } => (
                 LineKind::Repeated.name(),
@@ -262,6 +264,20 @@ impl Telling<'_> {
             ),
             Difference::Exit => ("exit", String::new()),
             Difference::Context => (LineKind::Context.name(), String::new()),
+        }
+    }
+
+    fn why_wrong(&self, is_empty: bool, refused: Option<usize>) -> String {
+        match refused.map(|write| self.entry(write)) {
+            Some(write) if write.kind == Kind::Request => {
+                format!(
+                    "wrong: it returned a write that the server had refused with {}",
+                    self.extent.outcome(&write.outcome)
+                )
+            }
+            Some(_) => "wrong: it returned a write that the server had refused".to_owned(),
+            None if is_empty => "wrong: it found no value".to_owned(),
+            None => "wrong: no order of the operations gives this result".to_owned(),
         }
     }
 
