@@ -23,7 +23,7 @@ use seedstorm_base::time::Span;
 use seedstorm_oracle::experiment::Stepping;
 use serde::{Deserialize, Serialize};
 
-pub use clients::{ClientKind, HttpRequests, Sql, Status};
+pub use clients::{ClientKind, HttpRequests, Servers, Sql, Status};
 pub use docker::{Docker, MountOptions};
 pub use fault_period::{QuietAfter, Traffic};
 pub use health::{DockerHealthcheck, Healthcheck};
@@ -162,9 +162,9 @@ pub struct Settings {
     /// Bugs that `--bug NAME` can inject, by name, such as `{"no-sync": {"args": "--appendfsync no"}}`. A bug adds
     /// command-line arguments (`args`) or environment variables (`env`) to each server, or selects another `client`.
     pub bugs: BTreeMap<String, Injected>,
-    /// The group that clients send requests to. Default: "server".
+    /// The group or the service that clients send requests to, or a list of them. Default: "server".
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub servers: Option<String>,
+    pub servers: Option<Servers>,
     /// The groups that this group waits for before it starts, as a map from group name to condition: "started",
     /// "healthy" (its health check has passed) or "completed" (it has exited with code 0).
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]

@@ -119,8 +119,12 @@ impl Settings {
     /// The nodes that clients send requests to, in order.
     #[must_use]
     pub fn server_nodes(&self, layout: &ClusterLayout) -> Vec<NodeId> {
-        let group = layout.named(self.servers.as_deref().unwrap_or(GROUPS[SERVER_GROUP]));
-        group.map_or(0..0, |group| group.members.clone()).map(NodeId).collect()
+        let is_named = |name: &str| match &self.servers {
+            Some(servers) => servers.names().iter().any(|it| it == name),
+            None => name == GROUPS[SERVER_GROUP],
+        };
+        let groups = layout.groups().iter().filter(|group| is_named(&group.name));
+        groups.flat_map(|group| group.members.clone()).map(NodeId).collect()
     }
 
     fn needs_orchestration(&self) -> bool {

@@ -165,7 +165,7 @@ impl Translation {
                 self.fail(&servers.key, "seedstorm's clients run on a machine called client; rename that service");
             }
             (Some(_), _) => self.scenario["nodes"]["client"] = 1.into(),
-            (None, Some(workload)) => self.fail(&workload.key, "name the service that clients use under `servers`"),
+            (None, Some(workload)) => self.fail(&workload.key, "name the services that clients use under `servers`"),
             (None, None) => {}
         }
     }

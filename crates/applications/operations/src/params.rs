@@ -41,7 +41,8 @@ pub struct Params {
     /// The model that the history of `operations` is checked against, as with `history --model`: "register", "kv",
     /// "multi-register", "mutex", "set", "queue", "counter", "list-append", "rw-register", "bank", "total-queue",
     /// "unique-ids", "set-full", "monotonic", "long-fork", "fenced-lock", "broadcast", "pn-counter", "g-counter",
-    /// "bounded-counter", "kafka", "consensus", "eventual" or "revisions".
+    /// "bounded-counter", "kafka", "consensus", "eventual" or "revisions". Without `operations`, "register" and
+    /// "eventual" check `get` and `put` in place of the invariant `linearizable`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub model: Option<String>,
     /// The consistency level that the history must satisfy, as with `history --level`. Objects take "linearizable", and

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use seedstorm_base::json;
 use seedstorm_base::time::Time;
+use seedstorm_history::HistoryOp;
 use seedstorm_history::checker::{HistoryModel, ObjectModel, Table, Workload};
 use seedstorm_history::operations::{Answer, History};
 use seedstorm_history::recording::{Options, Question};
@@ -26,6 +27,9 @@ pub struct Judgement {
     has_own_operations: bool,
     lacks_clients: bool,
     model: Option<Judge>,
+    /// Whether the model is one of registers, which calls the store's `get` and `put` `read` and `write`. It then
+    /// replaces [`Linearizable`], because it may allow more.
+    has_register_model: bool,
     checker: Option<Checker>,
 }
 
@@ -69,7 +73,10 @@ impl Judgement {
                 "nothing would check these operations: name a \"model\" or a \"checker\", or say what each \"does\"";
             return Err(ParamError::new("operations", message));
         }
-        Ok(Self { has_own_operations, lacks_clients: false, model, checker })
+        let has_register_model = HistoryModel::all().any(|(name, functions)| {
+            Some(name) == params.model.as_deref() && functions.contains(&"read") && functions.contains(&"write")
+        });
+        Ok(Self { has_own_operations, lacks_clients: false, model, has_register_model, checker })
     }
 
     /// For a scenario without any node for clients, which has no history to check.
@@ -82,6 +89,17 @@ impl Judgement {
     #[must_use]
     pub const fn has_own_operations(&self) -> bool {
         self.has_own_operations
+    }
+
+    /// An operation under the name that the model has for it.
+    fn model_op(&self, op: &Op, reply: Option<&Reply>) -> HistoryOp {
+        let exported = history_op(op, reply);
+        match op {
+            _ if !self.has_register_model || op.carried().is_some() => exported,
+            Op::Get(_) => HistoryOp { f: "read", ..exported },
+            Op::Put(..) => HistoryOp { f: "write", ..exported },
+            Op::Append(..) | Op::Cas { .. } => exported,
+        }
     }
 }
 
@@ -155,13 +173,16 @@ impl ValidHistory {
             return verdict;
         }
         if let Some(model) = model {
-            let judged = model.judge(now, (history, history.events(&history_op)), |op| Call::of(op).is_final);
-            verdict = judged.unwrap_or_else(|error| {
-                let id = history.in_line(error.line).map(|operation| operation.id.to_string()).unwrap_or_default();
-                give_up(ScenarioError::new(
-                    "workload",
-                    format!("the model cannot check {id}: {}", excerpt(&error.message)),
-                ))
+            let events = history.events(&|op, reply| self.judgement.model_op(op, reply));
+            verdict = model.judge(now, (history, events), |op| Call::of(op).is_final).unwrap_or_else(|error| {
+                let operation = history.in_line(error.line);
+                let id = operation.map(|operation| operation.id.to_string()).unwrap_or_default();
+                let advice = match operation.map(|operation| &operation.op) {
+                    Some(Op::Append(..) | Op::Cas { .. }) => r#"; leave it out with "appends": 0 and "cas": 0"#,
+                    _ => "",
+                };
+                let why = format!("the model cannot check {id}: {}{advice}", excerpt(&error.message));
+                give_up(ScenarioError::new("workload", why))
             });
         }
         match checker.as_ref().filter(|_| !matches!(verdict.1, Evaluation::Broken(_))) {
@@ -200,7 +221,7 @@ impl<P: Process<Op = Op, Reply = Reply, Config: Judged>> Property<P> for ValidHi
     }
 }
 
-/// [`check::Linearizable`], as long as clients have the operations of the store.
+/// [`check::Linearizable`], as long as clients have the operations of the store, and no other model judges them.
 #[derive(Clone, Debug)]
 pub struct Linearizable;
 
@@ -209,7 +230,8 @@ impl<P: Process<Op = Op, Reply = Reply, Config: Judged>> Property<P> for Lineari
     const ABOUT: &'static str = <check::Linearizable as Property<P>>::ABOUT;
 
     fn applies(config: &P::Config) -> bool {
-        !config.judgement().has_own_operations && !config.judgement().lacks_clients
+        let Judgement { has_own_operations, lacks_clients, has_register_model, .. } = *config.judgement();
+        !has_own_operations && !lacks_clients && !has_register_model
     }
 
     fn new(_: &P::Config, _: &ClusterLayout) -> Self {

@@ -86,6 +86,11 @@ impl<P: Process<Op = Op, Reply = Reply>> Workload<P> for Requests {
         reply.outcome()
     }
 
+    /// A store has no reason of its own to refuse a read or a write, but an application may refuse an order.
+    fn is_unavailable(op: &Op, _: &Reply) -> bool {
+        op.carried().is_none()
+    }
+
     fn to_history_op(op: &Op, reply: Option<&Reply>) -> HistoryOp {
         history_op(op, reply)
     }

@@ -2,3 +2,4 @@
 
 pub(crate) mod client;
 pub(crate) mod records;
+pub(crate) mod script;

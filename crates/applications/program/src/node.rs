@@ -34,6 +34,7 @@ use seedstorm_supervisor::Machine;
 
 use crate::clients::client::{ClientConfig, Clients};
 use crate::clients::records::{Record, Records};
+use crate::clients::script::Script;
 use crate::context::RunContext;
 use crate::facts::fact::NodeFact;
 use crate::launch::cluster::Cluster;
@@ -56,6 +57,7 @@ pub struct Config {
     /// What all nodes share. It is set once all have their settings.
     pub(crate) cluster: Option<Rc<Cluster>>,
     pub(crate) judgement: Judgement,
+    pub(crate) script: Script,
 }
 
 impl Config {
@@ -160,7 +162,11 @@ impl Role {
         let secrets = Secrets::of(settings);
         let (kind, sql) = (secrets.reveal_in(&client), secrets.reveal_in(&sql));
         let config = Rc::new(ClientConfig { kind, sql, port, plain_reads, servers });
-        Self::Clients(Clients::new(config, Sockets::new(node, layout.len())))
+        let mut sockets = Sockets::new(node, layout.len());
+        if cluster.is_client_on_localhost(node) {
+            sockets.set_topology(cluster.hosts.topology());
+        }
+        Self::Clients(Clients::new(config, sockets, cluster.hosts.clone(), io.config().script.values.clone()))
     }
 }
 
@@ -228,7 +234,9 @@ impl Node {
 
     fn serve_client_programs(&mut self, io: &mut Io<'_, Self>) {
         let Role::ClientPrograms(machine, clients) = &mut self.role else { return };
+        machine.update_sockets(self.volumes.borrow_mut().sockets.take_news(io.me()));
         let wakes_at = machine.turn(io);
+        self.volumes.borrow_mut().publish(io.me(), machine.publish_volumes());
         let replies = clients.replies(machine);
         for fact in machine.take_node_facts() {
             fact.report(io);
@@ -240,8 +248,8 @@ impl Node {
     fn serve_clients(&mut self, io: &mut Io<'_, Self>) {
         let Role::Clients(clients) = &mut self.role else { return };
         clients.sockets().begin_turn(io.now().0, &io.conditions());
-        let replies = if io.conditions().paused.is_none() { clients.go_on() } else { Vec::new() };
-        clients.take_errors().into_iter().for_each(|(server, error)| self.records.error(server, error));
+        clients.sockets().bound_ports = self.volumes.borrow_mut().sockets.take_news(io.me()).ports;
+        let replies = if io.conditions().paused.is_none() { clients.go_on(&mut self.records) } else { Vec::new() };
         pass_on(replies, &mut self.records, io);
         self.alarm.end_turn(&mut clients.sockets(), None, Timer::Next, io);
     }
@@ -293,7 +301,9 @@ impl Process for Node {
     fn on_request(&mut self, id: OpId, op: Op, io: &mut Io<'_, Self>) {
         let servers = io.config().settings.server_nodes(&io.config().layout);
         let mut random = self.attempts.random_for(id, io);
-        let server = servers[random.below(servers.len() as u64) as usize];
+        let drawn = servers[random.below(servers.len() as u64) as usize];
+        let server =
+            io.config().script.targets.get(&id).copied().filter(|_| !self.records.is_retry(id)).unwrap_or(drawn);
         self.records.request(id, server, io.config().cluster().hosts.name_of(server));
         match &mut self.role {
             Role::Clients(clients) => {
@@ -302,7 +312,7 @@ impl Process for Node {
             }
             Role::ClientPrograms(machine, clients) => {
                 machine.world().begin_turn(io.now().0, &io.conditions());
-                clients.begin(machine, (id, op), server);
+                clients.begin(machine, (id, op), (server, io.config().settings.port));
                 self.serve_client_programs(io);
             }
             Role::Server(_) | Role::Waiting => {}

@@ -13,7 +13,7 @@ use crate::orchestrator::Orchestrator;
 use crate::process::{ClusterLayout, Process};
 use crate::property::{ClusterView, Properties};
 use crate::view::{Row, ViewedNode};
-use crate::workload::Workload;
+use crate::workload::{Scripted, Workload};
 use seedstorm_base::ids::{NodeId, NodeSet, Voters};
 use seedstorm_base::json;
 use seedstorm_base::rng::RandomSource;
@@ -197,6 +197,13 @@ pub trait Protocol: 'static {
     /// Returns the invalid setting, as a path under `workload`, and the reason.
     fn adopt_workload(_config: &mut ConfigOf<Self>, _workload: &WorkloadParams<Self>) -> Result<(), ParamError> {
         Ok(())
+    }
+
+    /// Tells a configuration the script of [clients that run on nodes](Self::CLIENTS_ARE_NODES). Returns whether these
+    /// nodes pass each operation on to the node that its `to` names. Otherwise a script must not name another node.
+    #[doc(hidden)]
+    fn adopt_script(_config: &mut ConfigOf<Self>, _script: &[Scripted]) -> bool {
+        false
     }
 
     /// Lets all configurations learn about each other. `place_of` says with which of them a node starts.

@@ -54,6 +54,12 @@ pub trait Workload<P: Process>: Sized {
     /// Whether a client may retry the operation although an earlier attempt may have taken effect.
     fn idempotent(op: &P::Op) -> bool;
 
+    /// Whether a reply with the outcome [`Refused`](Outcome::Refused) means that the service is unavailable. By
+    /// default it is an answer of a working service, such as "insufficient funds".
+    fn is_unavailable(_op: &P::Op, _refusal: &P::Reply) -> bool {
+        false
+    }
+
     /// Whether the history also has the replies that refuse an operation.
     const KEEPS_REFUSALS: bool = false;
 
@@ -244,7 +250,7 @@ pub struct Scripted {
     pub client: ClientId,
     /// The operation, in the syntax of the workload.
     pub op: String,
-    /// The node that the client contacts first.
+    /// The number of the node that the client contacts first.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to: Option<NodeId>,
 }

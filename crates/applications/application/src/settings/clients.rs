@@ -38,14 +38,36 @@ pub enum ClientKind {
     Program(String),
 }
 
+/// The groups that clients send requests to.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(untagged, expecting = "expected a name, or a list of names such as [\"node0\", \"node1\"]")]
+pub enum Servers {
+    /// The name of one group.
+    One(String),
+    /// The names of several groups.
+    Several(Vec<String>),
+}
+
+impl Servers {
+    /// The names of the groups.
+    #[must_use]
+    pub fn names(&self) -> &[String] {
+        match self {
+            Self::One(name) => std::slice::from_ref(name),
+            Self::Several(names) => names,
+        }
+    }
+}
+
 /// The HTTP request for each operation, written as the method, the path and an optional body. The placeholders `{key}`,
 /// `{value}`, `{old}` and `{new}` are filled in.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, default)]
 pub struct HttpRequests {
-    /// The request that reads a key, such as `GET /kv/{key}`. The response body is the value. Status 404 means that the
-    /// key has no value.
+    /// The request that reads a key, such as `GET /kv/{key}`. The response body is the value, or contains it, as
+    /// `{"value": "…"}` does. Status 404 or an empty body means that the key has no value.
     pub get: String,
     /// The request that sets a key, such as `PUT /kv/{key} {value}`.
     pub put: String,

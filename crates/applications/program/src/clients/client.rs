@@ -3,16 +3,17 @@
 mod etcd;
 pub(crate) mod http;
 mod line;
+mod location;
 mod mariadb;
 mod nats;
 mod postgres;
 mod redis;
 mod sql;
 mod versions;
+mod wrapped;
 mod zookeeper;
 
 use std::cell::RefMut;
-use std::mem::{Discriminant, discriminant};
 use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
@@ -23,9 +24,13 @@ use seedstorm_base::rng::Stream;
 use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_kv::kv::{Answer, Op, Reply};
+use seedstorm_machine::hosts::Hosts;
 use seedstorm_machine::net::{Segment, Sockets};
+use seedstorm_operations::excerpt;
 
+use super::records::Records;
 use line::{Line, Network};
+use wrapped::Values;
 
 /// Why an operation has no answer. An error is [`Unclear`](Self::Unclear) unless the documents of its protocol say that
 /// the operation had no effect.
@@ -63,7 +68,13 @@ pub(crate) struct ClientConfig {
 }
 
 impl ClientConfig {
-    async fn ask(&self, network: &Rc<Network>, server: NodeId, op: &Op, random: Stream) -> Result<Answer, Failed> {
+    async fn ask(
+        &self,
+        (network, values): (&Rc<Network>, &Values),
+        server: NodeId,
+        op: &Op,
+        random: Stream,
+    ) -> Result<Answer, Failed> {
         if op.carried().is_some() {
             return Err(NO_SUCH_OPERATION);
         }
@@ -77,7 +88,7 @@ impl ClientConfig {
             ClientKind::Postgres => sql::ask(&self.sql, postgres::Session(&mut line), op).await,
             ClientKind::Mariadb => sql::ask(&self.sql, mariadb::Session(&mut line), op).await,
             // Not every server of HTTP allows another request on a connection.
-            ClientKind::Http(requests) => return http::ask(requests, &mut line, op).await,
+            ClientKind::Http(requests) => return http::ask(requests, values, &mut line, op).await,
             ClientKind::Program(_) => unreachable!("such clients run on a machine"),
         };
         answer.inspect(|_| line.keep())
@@ -90,16 +101,19 @@ type Conversation = Pin<Box<dyn Future<Output = Result<Answer, Failed>>>>;
 pub(crate) struct Clients {
     config: Rc<ClientConfig>,
     network: Rc<Network>,
+    values: Rc<Values>,
     /// The operations in progress, each with its kind and its server.
-    open: Vec<(OpId, Discriminant<Op>, NodeId, Conversation)>,
+    open: Vec<(OpId, &'static str, NodeId, Conversation)>,
     /// The kinds of operation that have been answered. Their settings are right, so a server that rejects them later,
     /// for example because a crash has emptied its configuration, is the one at fault.
-    answered: Vec<Discriminant<Op>>,
+    answered: Vec<&'static str>,
 }
 
 impl Clients {
-    pub(crate) fn new(config: Rc<ClientConfig>, sockets: Sockets) -> Self {
-        Self { config, network: Rc::new(Network::new(sockets)), open: Vec::new(), answered: Vec::new() }
+    /// `scripted` has the values that a script writes.
+    pub(crate) fn new(config: Rc<ClientConfig>, sockets: Sockets, hosts: Hosts, scripted: Vec<String>) -> Self {
+        let (network, values) = (Rc::new(Network::new(sockets, hosts)), Rc::new(Values::new(scripted)));
+        Self { config, network, values, open: Vec::new(), answered: Vec::new() }
     }
 
     pub(crate) fn sockets(&self) -> RefMut<'_, Sockets> {
@@ -114,29 +128,25 @@ impl Clients {
 
     /// Begins to ask a server.
     pub(crate) fn begin(&mut self, (id, op): (OpId, Op), server: NodeId, random: Stream) {
-        let (config, network) = (Rc::clone(&self.config), Rc::clone(&self.network));
+        let (config, network, values) = (Rc::clone(&self.config), Rc::clone(&self.network), Rc::clone(&self.values));
         self.open.push((
             id,
-            discriminant(&op),
+            op.name(),
             server,
-            Box::pin(async move { config.ask(&network, server, &op, random).await }),
+            Box::pin(async move { config.ask((&network, &values), server, &op, random).await }),
         ));
     }
 
-    /// The errors that servers have answered with since the last call.
-    pub(crate) fn take_errors(&self) -> Vec<(NodeId, String)> {
-        self.network.errors.take()
-    }
-
-    /// Goes on with all operations as far as possible. Returns the replies.
-    pub(crate) fn go_on(&mut self) -> Vec<(OpId, Reply)> {
+    /// Goes on with all operations as far as possible, and records their errors. Returns the replies.
+    pub(crate) fn go_on(&mut self, records: &mut Records) -> Vec<(OpId, Reply)> {
         let mut replies = Vec::new();
         self.open.retain_mut(|(id, kind, server, conversation)| {
-            let Poll::Ready(result) = conversation.as_mut().poll(&mut Context::from_waker(Waker::noop())) else {
-                return true;
-            };
+            let progress = conversation.as_mut().poll(&mut Context::from_waker(Waker::noop()));
+            self.network.errors.take().into_iter().for_each(|(server, error)| records.error(server, kind, error));
+            let Poll::Ready(result) = progress else { return true };
             if result.is_ok() && !self.answered.contains(kind) {
                 self.answered.push(*kind);
+                records.by_operation.insert(*kind, Ok(()));
             }
             match result {
                 Ok(answer) => replies.push((*id, Reply::Answer(answer))),
@@ -144,11 +154,11 @@ impl Clients {
                 Err(Failed::Refused(why)) => replies.push((*id, Reply::Refused(why))),
                 Err(Failed::Unclear) => {}
                 Err(Failed::Setting(_, why)) if !self.answered.is_empty() => {
-                    self.network.note_error(*server, &why);
+                    records.error(*server, kind, excerpt(why.trim()));
                     replies.push((*id, Reply::Busy));
                 }
                 Err(Failed::Statement(_, why)) if self.answered.contains(kind) => {
-                    self.network.note_error(*server, &why);
+                    records.error(*server, kind, excerpt(why.trim()));
                 }
                 Err(Failed::Setting(field, why) | Failed::Statement(field, why)) => {
                     give_up(ScenarioError::new(format!("params.{field}"), why))

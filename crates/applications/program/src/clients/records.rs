@@ -20,6 +20,8 @@ pub(crate) struct Record {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Records {
     pub(crate) by_server: BTreeMap<NodeId, Record>,
+    /// For each kind of operation: that one has succeeded, or else the last error.
+    pub(crate) by_operation: BTreeMap<&'static str, Result<(), String>>,
     /// The latest operation of each client, and the server that it went to.
     latest: BTreeMap<ClientId, (OpId, NodeId)>,
 }
@@ -31,6 +33,11 @@ impl Records {
         self.latest.insert(id.client, (id, server));
     }
 
+    /// Whether an earlier attempt of this operation has gone to a server.
+    pub(crate) fn is_retry(&self, id: OpId) -> bool {
+        self.latest.get(&id.client).is_some_and(|(latest, _)| *latest == id)
+    }
+
     pub(crate) fn reply(&mut self, id: OpId, reply: &Reply) {
         let server = self.latest.get(&id.client).filter(|(latest, _)| *latest == id).map(|(_, server)| server);
         if let (Reply::Answer(_), Some(record)) = (reply, server.and_then(|server| self.by_server.get_mut(server))) {
@@ -38,7 +45,11 @@ impl Records {
         }
     }
 
-    pub(crate) fn error(&mut self, server: NodeId, error: String) {
-        self.by_server.entry(server).and_modify(|record| record.error = Some(error));
+    pub(crate) fn error(&mut self, server: NodeId, operation: &'static str, error: String) {
+        let Some(record) = self.by_server.get_mut(&server) else { return };
+        if self.by_operation.get(operation).is_none_or(Result::is_err) {
+            self.by_operation.insert(operation, Err(format!("{operation} at {}: {error}", record.host)));
+        }
+        record.error = Some(error);
     }
 }

@@ -32,6 +32,9 @@ pub(crate) struct ProgramOrchestrator {
     nodes: u32,
     has_loopback_faults: bool,
     pub(crate) volumes: Rc<RefCell<Volumes>>,
+    /// The nodes of clients that share `localhost`. An instruction after their boot tells them who listens there.
+    local_clients: NodeSet,
+    client_booted: Option<Time>,
 }
 
 impl ProgramOrchestrator {
@@ -50,6 +53,13 @@ impl ProgramOrchestrator {
             kill_within: cluster.application.shared_settings().kill_within,
             has_loopback_faults: plan.timeline.iter().any(|entry| entry.kind.is_on_loopback()),
             volumes: Rc::new(RefCell::new(volumes)),
+            local_clients: cluster
+                .application
+                .layout
+                .nodes()
+                .filter(|&it| cluster.is_client_on_localhost(it))
+                .collect(),
+            client_booted: None,
         }
     }
 
@@ -111,6 +121,12 @@ impl Orchestrator<Node> for ProgramOrchestrator {
             self.volumes.borrow_mut().detach(node);
             RunContext::with(|context| context.loops.suspects.remove(&node));
         }
+        if let WorldEvent::Boot { node, .. } = *event
+            && self.local_clients.contains(node)
+        {
+            self.volumes.borrow_mut().due.insert(node);
+            self.client_booted = Some(now);
+        }
         self.lifecycle.on_world_event(now, event);
     }
 
@@ -169,10 +185,11 @@ impl Orchestrator<Node> for ProgramOrchestrator {
     }
 
     fn due(&self) -> Option<Time> {
-        self.lifecycle.due()
+        self.lifecycle.due().into_iter().chain(self.client_booted).min()
     }
 
     fn act(&mut self, now: Time) -> Vec<Action> {
+        self.client_booted = None;
         for node in std::mem::take(&mut self.volumes.borrow_mut().due) {
             self.lifecycle.wake_machine(node);
         }

@@ -2,10 +2,11 @@
 
 use std::rc::Rc;
 
-use seedstorm_application::settings::{ClientKind, Settings};
+use seedstorm_application::settings::{ClientKind, Servers, Settings};
 use seedstorm_application::spec::{Application, CLIENT_GROUP, GROUPS, Naming, PROTOCOL, Role, SERVER_GROUP, StartUp};
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::rng::RandomSource;
+use seedstorm_base::suggest::unknown_name;
 use seedstorm_base::time::Span;
 use seedstorm_kernel::runner::{ProtocolRunner, Runner};
 use seedstorm_kernel::scenario::Scenario;
@@ -16,8 +17,10 @@ use seedstorm_model::orchestrator::Orchestrator;
 use seedstorm_model::process::{ClusterLayout, Group, Voters};
 use seedstorm_model::property::ClusterView;
 use seedstorm_model::protocol::{HealedTiming, OwnFact, ParamError, Protocol, Setup};
+use seedstorm_model::workload::Scripted;
 use seedstorm_operations::{Judgement, Linearizable, Params, Requests, ValidHistory};
 
+use crate::clients::script::Script;
 use crate::engine::check::{ElectionSafety, LogMatching, MonotoneTerms};
 use crate::engine::live;
 use crate::engine::orchestrator::{ProgramOrchestrator, Recovery};
@@ -105,7 +108,8 @@ impl Protocol for AnyProgram {
                 programs::of_server(&settings, &Placement::first(server, &layout))?;
             }
         }
-        Ok(Config { cluster: None, settings: Rc::new(settings), layout, judgement: Judgement::default() })
+        let (judgement, script) = Default::default();
+        Ok(Config { cluster: None, settings: Rc::new(settings), layout, judgement, script })
     }
 
     fn link_configs(all: &mut [&mut Config], place_of: &dyn Fn(NodeId) -> usize) -> Result<(), ParamError> {
@@ -143,6 +147,11 @@ impl Protocol for AnyProgram {
             return Err(ParamError::new("operations", message));
         }
         Ok(())
+    }
+
+    fn adopt_script(config: &mut Config, script: &[Scripted]) -> bool {
+        config.script = Script::new(script);
+        true
     }
 
     /// The clients, and a majority of each other group. An application is never cut apart.
@@ -184,11 +193,16 @@ fn check_groups(settings: &Settings, layout: &ClusterLayout) -> Result<(), Param
     if !settings.has_clients(layout) {
         return Ok(());
     }
+    let groups = layout.groups()[SERVER_GROUP..].iter().filter(|group| !group.members.is_empty());
+    let known = groups.map(|group| group.name.as_str());
+    let mut names = settings.servers.iter().flat_map(Servers::names);
+    if let Some(name) = names.find(|name| known.clone().all(|group| group != *name)) {
+        let message = format!("there is no group {name:?} for clients to send requests to");
+        return Err(ParamError::new("servers", unknown_name(&message, name, known)));
+    }
     if settings.server_nodes(layout).is_empty() {
         return Err(match &settings.servers {
-            Some(name) => {
-                ParamError::new("servers", format!("there is no group {name:?} for clients to send requests to"))
-            }
+            Some(_) => ParamError::new("servers", "the list is empty; name the services that clients send requests to"),
             None => ParamError::new("", "clients need servers, such as { \"client\": 1, \"server\": 3 }"),
         });
     }

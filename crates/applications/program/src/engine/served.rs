@@ -47,6 +47,8 @@ pub(crate) struct AllServersServe {
     servers: BTreeMap<NodeId, Server>,
     /// The requests and answers that are counted already, by the node of the clients, its boot number, and the server.
     counted: BTreeMap<(NodeId, u32, NodeId), [u64; 2]>,
+    /// For each kind of operation: that one has succeeded, or else the last error.
+    operations: BTreeMap<&'static str, Result<(), String>>,
     /// The number of partitions in effect. The liveness phase counts as one, because it may cut servers off.
     partitions: u32,
     /// The nodes that are down or paused.
@@ -101,6 +103,7 @@ impl Property<Node> for AllServersServe {
             count: config.settings.server_nodes(layout).len(),
             servers: BTreeMap::new(),
             counted: BTreeMap::new(),
+            operations: BTreeMap::new(),
             partitions: 0,
             unavailable: Vec::new(),
             last_disturbed: Time::ZERO,
@@ -109,6 +112,11 @@ impl Property<Node> for AllServersServe {
 
     fn on_turn(&mut self, at: EventContext, view: NodeView<'_, Node>) -> Evaluation {
         let is_calm = self.partitions == 0 && self.unavailable.is_empty();
+        for (&name, result) in &view.state.records.by_operation {
+            if self.operations.get(name).is_none_or(|known| known.is_err() && known != result) {
+                self.operations.insert(name, result.clone());
+            }
+        }
         for (&node, record) in &view.state.records.by_server {
             let totals = [record.requests, record.served];
             let before = self.counted.insert((at.node, at.life, node), totals).unwrap_or_default();
@@ -173,6 +181,10 @@ impl Property<Node> for AllServersServe {
         for (how, what) in WAYS {
             let (idle, all) = (self.idle(how).count(), plural(self.count as u64, "server"));
             report.notes.extend(self.describe(how).map(|servers| format!("{idle} of {all} {what}: {servers}")));
+        }
+        let errors: Vec<&str> = self.operations.values().filter_map(|it| Some(it.as_ref().err()?.as_str())).collect();
+        if !errors.is_empty() {
+            report.notes.push(format!("a kind of operation got only errors: {}", errors.join("; ")));
         }
     }
 }

@@ -6,7 +6,8 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use seedstorm_application::settings::NetworkMode;
-use seedstorm_application::spec::{Application, SERVER_GROUP, Service};
+use seedstorm_application::spec::{Application, Role, SERVER_GROUP, Service};
+use seedstorm_base::ids::NodeId;
 use seedstorm_machine::hosts::{Host, Hosts, is_host_name};
 use seedstorm_machine::image::Image;
 use seedstorm_model::protocol::ParamError;
@@ -47,6 +48,13 @@ impl Cluster {
         let all_mounts = mounts::all_mounts(&application);
         let hosts = Hosts::of(hosts, topology::of(&application)?);
         Ok(Self { application: Rc::new(application), hosts, first_images, volume_origins, all_mounts })
+    }
+
+    /// Whether a node runs clients that share the network stack of other machines.
+    pub(crate) fn is_client_on_localhost(&self, node: NodeId) -> bool {
+        let topology = self.hosts.topology();
+        let is_shared = topology.joined.iter().any(|(&joined, &owner)| joined == node || owner == node);
+        is_shared && self.application.service(node).role == Role::Clients
     }
 }
 

@@ -38,12 +38,12 @@ pub struct ClientPrograms {
 }
 
 impl ClientPrograms {
-    /// Asks a client for an operation, and suggests a server. One that is still busy with an operation that has timed
-    /// out is replaced.
-    pub fn begin(&mut self, machine: &mut Server, (id, op): (OpId, Op), server: NodeId) {
+    /// Asks a client for an operation, and suggests a server, whose port may be 0. One that is still busy with an
+    /// operation that has timed out is replaced.
+    pub fn begin(&mut self, machine: &mut Server, (id, op): (OpId, Op), (server, port): (NodeId, u16)) {
         let mut line = json::to_value(&Call::of(&op));
         line["client"] = id.client.0.into();
-        line["server"] = machine.sockets().address_of(server, 0).ip().to_string().into();
+        line["server"] = machine.sockets().server_address(server, port).ip().to_string().into();
         let talker = match self.clients.remove(&id.client) {
             Some(Client { talker, open: None }) => talker,
             busy => {

@@ -5,7 +5,7 @@
 //! then cross the simulated network like any others.
 
 use std::collections::BTreeMap;
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -73,6 +73,22 @@ impl Sockets {
     #[must_use]
     pub fn shares_stack(&self) -> bool {
         self.topology.is_shared(self.own_stack())
+    }
+
+    /// Whether another machine has the same `localhost`.
+    #[must_use]
+    pub fn shares_stack_with(&self, node: NodeId) -> bool {
+        node != self.me && self.topology.stack_of(node) == self.own_stack()
+    }
+
+    /// The address at which a client on this machine reaches a port of a server. In a shared stack that is `localhost`,
+    /// unless the server listens only at its other address.
+    #[must_use]
+    pub fn server_address(&self, node: NodeId, port: u16) -> SocketAddr {
+        let localhost = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
+        let mut bound = self.bound_ports.get(&node).into_iter().flatten();
+        let is_elsewhere = bound.any(|it| it.port == port && !it.ways.contains(&Way::to(localhost.ip())));
+        if self.shares_stack_with(node) && !is_elsewhere { localhost } else { self.address_of(node, port) }
     }
 
     /// The [place](super::place_after) whose address a machine shows: that of the owner of its stack.

@@ -10,7 +10,7 @@ use seedstorm_model::fault::draw::{self, Names};
 use seedstorm_model::fault::{FaultKind, FaultPlan};
 use seedstorm_model::process::ClusterLayout;
 use seedstorm_model::protocol::{GivenUp, HealedTiming, OwnFact, ParamError, ProtocolInfo};
-use seedstorm_model::workload::ClientPolicy;
+use seedstorm_model::workload::{ClientPolicy, Scripted};
 
 /// The protocol's description, its nodes and its clients. In the methods, `tolerated_losses` is the number of nodes
 /// that may lose synced data.
@@ -80,6 +80,32 @@ pub(super) fn layout(
     let layout = scenario.nodes.layout(groups)?;
     let has_spared = spares_last_group && layout.groups().len() == groups.len();
     Ok(if has_spared { layout.sparing_last_group() } else { layout })
+}
+
+/// Refuses a `to` that would have no effect on clients that run on nodes. `is_passed_on` says whether these nodes send
+/// the operations to others.
+pub(super) fn check_targets(
+    script: &[Scripted],
+    layout: &ClusterLayout,
+    is_passed_on: bool,
+) -> Result<(), ScenarioError> {
+    let Some(hosts) = layout.groups().iter().map(|group| &group.members).find(|members| !members.is_empty()) else {
+        return Ok(());
+    };
+    for (n, step) in script.iter().enumerate() {
+        let (client, own) = (step.client.0, hosts.start + step.client.0 % (hosts.end - hosts.start));
+        let message = match step.to.map(|node| node.0) {
+            Some(to) if is_passed_on && hosts.contains(&to) => {
+                format!("node {to} runs clients; name a server, whose numbers begin with {}", hosts.end)
+            }
+            Some(to) if !is_passed_on && to != own => {
+                format!("client {client} sends all its requests to node {own}; remove \"to\", or choose another client")
+            }
+            _ => continue,
+        };
+        return Err(ScenarioError::new(format!("workload.script[{n}].to"), message));
+    }
+    Ok(())
 }
 
 pub(super) fn fault_kinds(scenario: &Scenario) -> Vec<FaultKind> {

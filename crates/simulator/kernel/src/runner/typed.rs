@@ -114,6 +114,9 @@ impl<P: Protocol> ProtocolSetup<P> {
                 P::on_counting(config);
             }
             P::adopt_workload(config, &load_params).map_err(|error| error_in("workload", error))?;
+            if P::CLIENTS_ARE_NODES {
+                settings::check_targets(&policy.script, &layout, P::adopt_script(config, &policy.script))?;
+            }
         }
         let own: Vec<_> = configs.own().map(|(nodes, number)| (nodes.clone(), number)).collect();
         let place_of = |node| own.iter().find(|(nodes, _)| nodes.contains(node)).map_or(0, |&(_, it)| it.into());

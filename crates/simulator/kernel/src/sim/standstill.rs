@@ -70,7 +70,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             leader_role: self.hooks.leader,
             elected_fact: self.hooks.elected_fact,
             committed_fact: self.hooks.committed_fact,
-            request: self.clients.oldest_request().or_else(|| self.clients.unfinished_finale()),
+            request: self.clients.obstacle(),
             waiting: self.properties.waiting(core, ClusterView::new(&self.nodes), &self.property_results),
         }
     }

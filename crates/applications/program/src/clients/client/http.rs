@@ -6,11 +6,19 @@ use seedstorm_application::settings::HttpRequests;
 use seedstorm_kv::kv::{Answer, Op};
 
 use super::line::{Line, Parsed};
+use super::location::Location;
+use super::wrapped::{self, Values};
 use super::{Failed, NO_SUCH_OPERATION, request_for};
+
+/// The host that requests name. A server that puts it into a redirect means itself.
+const HOST: &str = "server";
 
 /// A whole request.
 pub(super) fn request(method: &str, path: &str, headers: &BTreeMap<String, String>, body: &str) -> Vec<u8> {
-    let mut text = format!("{method} {path} HTTP/1.1\r\nHost: server\r\n");
+    let mut text = format!("{method} {path} HTTP/1.1\r\n");
+    if !headers.keys().any(|name| name.eq_ignore_ascii_case("host")) {
+        text += &format!("Host: {HOST}\r\n");
+    }
     headers.iter().for_each(|(name, value)| text += &format!("{name}: {value}\r\n"));
     text += &format!("Content-Length: {}\r\n\r\n{body}", body.len());
     text.into_bytes()
@@ -27,6 +35,16 @@ pub(crate) fn single_request(text: &str, headers: &BTreeMap<String, String>) -> 
 
 /// The status and the body of a response, behind which nothing comes.
 pub(crate) fn response(received: &[u8], is_closed: bool) -> Parsed<(u16, Vec<u8>)> {
+    Ok(parse(received, is_closed)?.map(|(Response { status, body, .. }, length)| ((status, body), length)))
+}
+
+struct Response {
+    status: u16,
+    location: Option<String>,
+    body: Vec<u8>,
+}
+
+fn parse(received: &[u8], is_closed: bool) -> Parsed<Response> {
     let mut headers = [httparse::EMPTY_HEADER; 64];
     let mut response = httparse::Response::new(&mut headers);
     let head = match response.parse(received) {
@@ -47,7 +65,8 @@ pub(crate) fn response(received: &[u8], is_closed: bool) -> Parsed<(u16, Vec<u8>
     } else {
         (is_closed || status == 204).then(|| rest.to_vec())
     };
-    Ok(body.map(|body| ((status, body), received.len())))
+    let location = header("location").map(str::to_owned);
+    Ok(body.map(|body| (Response { status, location, body }, received.len())))
 }
 
 /// The body that arrives in chunks, if all are there.
@@ -71,16 +90,45 @@ fn whole_chunks(mut rest: &[u8]) -> Result<Option<Vec<u8>>, ()> {
     }
 }
 
-pub(super) async fn ask(requests: &HttpRequests, line: &mut Line, op: &Op) -> Result<Answer, Failed> {
+/// Sends a request, and follows the redirects that keep its method and its body. After the others, such as 303, a write
+/// may have taken effect.
+async fn exchange(line: &mut Line, text: &str, headers: &BTreeMap<String, String>) -> Result<Response, Failed> {
+    let (method, rest) = text.split_once(' ').ok_or(NO_SUCH_OPERATION)?;
+    let (path, body) = rest.split_once(' ').unwrap_or((rest, ""));
+    let (mut path, mut headers) = (path.to_owned(), headers.clone());
+    loop {
+        line.send(&single_request(&format!("{method} {path} {body}"), &headers).ok_or(NO_SUCH_OPERATION)?).await?;
+        let response = line.receive(parse).await?;
+        let status @ (307 | 308) = response.status else { return Ok(response) };
+        let next = Location::parse(response.location.as_deref().unwrap_or_default(), &path);
+        let next = next.map_err(|why| line.dead_end(&format!("HTTP {status} {why}")))?;
+        match next.authority {
+            None => line.follow("", None, &next.path)?,
+            Some((host, port)) if host == HOST => line.follow("", port, &next.path)?,
+            Some((host, port)) => {
+                let port = port.unwrap_or(80);
+                line.follow(&host, Some(port), &next.path)?;
+                headers.retain(|name, _| !name.eq_ignore_ascii_case("host"));
+                headers.insert("Host".to_owned(), format!("{host}:{port}"));
+            }
+        }
+        path = next.path;
+    }
+}
+
+pub(super) async fn ask(requests: &HttpRequests, values: &Values, line: &mut Line, op: &Op) -> Result<Answer, Failed> {
     let text = request_for(op, [&requests.get, &requests.put, &requests.append, &requests.cas], str::to_owned)?;
-    line.send(&single_request(&text, &requests.headers).ok_or(NO_SUCH_OPERATION)?).await?;
-    let (status, body) = line.receive(response).await?;
+    let Response { status, body, .. } = exchange(line, &text, &requests.headers).await?;
     let text = String::from_utf8_lossy(&body).trim_end_matches('\n').to_owned();
     Ok(match (status, op) {
         (404, Op::Get(_)) => Answer::Value(None),
         // The server has accepted the request, and may carry it out later or never.
         (202, _) => return Err(failure(line, status, &text)),
-        (200..300, Op::Get(_)) => Answer::Value(Some(text.into())),
+        (200..300, Op::Get(key)) => match values.read(&text, &key.0.to_string()) {
+            Ok(value) => Answer::Value(value.map(Into::into)),
+            Err(wrapped::Unclear) => return Err(failure(line, status, &format!("without a clear value: {text}"))),
+        },
+        (200..300, _) if wrapped::reports_error(&text) => return Err(failure(line, status, &text)),
         (200..300, Op::Put(..)) => Answer::Done,
         (200..300, Op::Cas { .. }) => Answer::Swapped,
         (200..300, Op::Append(..)) => Answer::Length(text.trim().parse().map_err(|_| Failed::Unclear)?),

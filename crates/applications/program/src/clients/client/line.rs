@@ -8,6 +8,7 @@ use std::task::Poll;
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::{RandomSource, RngKey, Seed, Stream};
+use seedstorm_machine::hosts::Hosts;
 use seedstorm_machine::net::{FIRST_DESCRIPTOR, Failure, Family, Sockets};
 use seedstorm_operations::excerpt;
 
@@ -16,12 +17,17 @@ use super::Failed;
 /// How many bytes an answer may have.
 const LONGEST: usize = 1 << 20;
 
+/// How many redirects one attempt follows, as Go's client does.
+const MOST_REDIRECTS: usize = 10;
+
 /// A port of a node.
 type Port = (NodeId, u16);
 
 /// What the clients on a node share.
 pub(super) struct Network {
     pub(super) sockets: RefCell<Sockets>,
+    me: NodeId,
+    hosts: Hosts,
     opened: Cell<i32>,
     /// Connections that wait for another operation.
     idle: RefCell<Vec<(Port, i32)>>,
@@ -30,8 +36,24 @@ pub(super) struct Network {
 }
 
 impl Network {
-    pub(super) fn new(sockets: Sockets) -> Self {
-        Self { sockets: sockets.into(), opened: Cell::new(0), idle: RefCell::default(), errors: RefCell::default() }
+    pub(super) fn new(sockets: Sockets, hosts: Hosts) -> Self {
+        let (opened, idle, errors) = Default::default();
+        Self { me: sockets.me(), sockets: sockets.into(), hosts, opened, idle, errors }
+    }
+
+    /// The machine that a server means by a name or an address. By `localhost`, or by no name, it means its own.
+    fn find(&self, host: &str, port: u16, server: NodeId) -> Option<NodeId> {
+        let host = host.trim_matches(['[', ']']).trim_end_matches('.');
+        let address = match host.parse() {
+            Err(_) if host.is_empty() || host.eq_ignore_ascii_case("localhost") => return Some(server),
+            Err(_) => return self.hosts.machine_named(host),
+            Ok(IpAddr::V4(address)) => IpAddr::V4(self.hosts.network_address(address)),
+            Ok(address) => address,
+        };
+        if address.is_loopback() || address.is_unspecified() {
+            return Some(server);
+        }
+        self.sockets.borrow().node_behind((address, port).into())
     }
 
     pub(super) fn note_error(&self, server: NodeId, error: &str) {
@@ -65,11 +87,23 @@ pub(super) struct Line {
     /// Whether no earlier operation has used it.
     pub(super) is_new: bool,
     is_kept: bool,
+    /// The server that its operation has asked first, and the redirects since, each with the resource that it names.
+    asked: NodeId,
+    redirects: Vec<(Port, String)>,
 }
 
 impl Line {
     /// An idle connection, or a new one.
-    pub(super) fn open(network: &Rc<Network>, to: Port, mut random: Stream) -> Result<Self, Failed> {
+    pub(super) fn open(network: &Rc<Network>, to: Port, random: Stream) -> Result<Self, Failed> {
+        Self::open_after(network, to, random, (to.0, Vec::new()))
+    }
+
+    fn open_after(
+        network: &Rc<Network>,
+        to: Port,
+        mut random: Stream,
+        (asked, redirects): (NodeId, Vec<(Port, String)>),
+    ) -> Result<Self, Failed> {
         let [connection, port, operation] = [(); 3].map(|()| random.next());
         let place = network.idle.borrow().iter().rposition(|&(known, _)| known == to);
         let idle = place.map(|place| network.idle.borrow_mut().remove(place).1);
@@ -82,6 +116,8 @@ impl Line {
             received: Vec::new(),
             is_new: idle.is_none(),
             is_kept: false,
+            asked,
+            redirects,
         };
         if line.is_new {
             let result = {
@@ -89,7 +125,12 @@ impl Line {
                 sockets.open(socket, Family::V4, true, false);
                 // As client libraries do.
                 let _ = sockets.set_option(socket, (libc::IPPROTO_TCP, libc::TCP_NODELAY), &1_i32.to_ne_bytes());
-                let address = sockets.address_of(to.0, to.1);
+                let address = sockets.server_address(to.0, to.1);
+                // Nobody has this port of a shared `localhost`.
+                if sockets.node_behind(address) == Some(sockets.me()) {
+                    drop(sockets);
+                    return Err(line.failed(libc::ECONNREFUSED));
+                }
                 sockets.draw_next_port(port);
                 sockets.connect(socket, address, to.0, connection)
             };
@@ -108,13 +149,49 @@ impl Line {
         Self::open(&self.network, (if address.is_loopback() { self.to.0 } else { node }, port), random)
     }
 
+    /// Replaces this connection with one to where its server has redirected the operation. Without a port, that is the
+    /// same as before. A server that redirects has not carried the operation out, so a failure here has no effect.
+    pub(super) fn follow(&mut self, host: &str, port: Option<u16>, resource: &str) -> Result<(), Failed> {
+        let port = port.unwrap_or(self.to.1);
+        let Some(node) = self.network.find(host, port, self.to.0) else {
+            return Err(self.dead_end(&format!("a redirect to the unknown host {host:?}")));
+        };
+        let next = ((node, port), resource.to_owned());
+        if self.redirects.contains(&next) || self.redirects.len() == MOST_REDIRECTS {
+            let places = self.redirects.iter().chain([&next]).map(|&(to, _)| self.name_of(to));
+            let why = format!("a loop of redirects, to {}", places.collect::<Vec<_>>().join(", then "));
+            self.network.note_error(self.asked, &why);
+            return Err(Failed::Busy);
+        }
+        let redirects = self.redirects.iter().cloned().chain([next]).collect();
+        let random = RngKey::new(Seed(self.draw())).stream();
+        *self = Self::open_after(&self.network, (node, port), random, (self.asked, redirects))?;
+        Ok(())
+    }
+
+    /// The failure of an operation whose redirect cannot be followed, for this reason.
+    pub(super) fn dead_end(&self, why: &str) -> Failed {
+        self.note_error(why);
+        Failed::Busy
+    }
+
+    fn name_of(&self, (node, port): Port) -> String {
+        let (hosts, topology) = (&self.network.hosts, self.network.hosts.topology());
+        let is_shared = topology.stack_of(node) == topology.stack_of(self.network.me);
+        format!("{}:{port}", if is_shared { "localhost" } else { hosts.name_of(node) })
+    }
+
     pub(super) fn draw(&self) -> u64 {
         self.random.borrow_mut().next()
     }
 
     /// Records an error of the server, which is quoted if that never serves.
     pub(super) fn note_error(&self, error: &str) {
-        self.network.note_error(self.to.0, error);
+        if self.redirects.is_empty() {
+            return self.network.note_error(self.asked, error);
+        }
+        self.network
+            .note_error(self.asked, &format!("{} (after a redirect to {})", error.trim(), self.name_of(self.to)));
     }
 
     /// What an error of the connection means for its operation.

@@ -119,7 +119,19 @@ fn answer(op: &Op, said: &[Said]) -> Result<Answer, Failed> {
 }
 
 pub(super) async fn ask(line: &mut Line, op: &Op) -> Result<Answer, Failed> {
-    answer(op, &exchange(line, &[command_for(op)]).await?)
+    loop {
+        let said = exchange(line, &[command_for(op)]).await?;
+        let Some((host, port)) = said.first().and_then(moved_to) else { return answer(op, &said) };
+        line.keep();
+        line.follow(host, Some(port), "")?;
+    }
+}
+
+/// The host and the port in `MOVED 3999 10.0.0.2:6379`. Stores with one leader leave out the slot.
+fn moved_to(said: &Said) -> Option<(&str, u16)> {
+    let Said::Error(error) = said else { return None };
+    let (host, port) = error.strip_prefix("MOVED ")?.split(' ').find_map(|word| word.rsplit_once(':'))?;
+    Some((host, port.parse().ok()?))
 }
 
 /// A connection to the first primary that a sentinel watches.
@@ -158,6 +170,21 @@ pub(super) async fn ask_primary(sentinel: &mut Line, replicas: u32, op: &Op) -> 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_redirect_may_lack_the_slot_or_the_host() {
+        for (error, place) in [
+            ("MOVED 3999 10.0.0.2:6379", Some(("10.0.0.2", 6379))),
+            ("MOVED db:7000", Some(("db", 7000))),
+            ("MOVED 0 :6380", Some(("", 6380))),
+            ("MOVED 0 ::1:6380", Some(("::1", 6380))),
+            ("MOVED 0", None),
+            ("MOVED db:99999", None),
+            ("ERR db:7000", None),
+        ] {
+            assert_eq!(moved_to(&Said::Error(error.to_owned())), place, "{error}");
+        }
+    }
 
     #[test]
     fn an_answer_counts_once_it_is_whole() {

@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use seedstorm_application::settings::{NetworkMode, PublishedPort};
-use seedstorm_application::spec::{Application, Service};
+use seedstorm_application::spec::{Application, Role, Service};
 use seedstorm_base::ids::NodeId;
 use seedstorm_machine::net::{Forward, HOST, Topology, Transport};
 use seedstorm_model::protocol::ParamError;
@@ -38,6 +38,14 @@ pub(super) fn of(application: &Application) -> Result<Topology, ParamError> {
 
 /// The owner of the network stack that a machine uses. For a group of several machines, that is the first.
 fn stack_of(application: &Application, service: &Service) -> Result<NodeId, ParamError> {
+    // A Compose file has no settings for the clients. Its user reaches servers on the host from the host.
+    let is_on_host = |&node: &NodeId| application.service(node).settings.network_mode == Some(NetworkMode::Host);
+    if service.role == Role::Clients
+        && service.settings.containers
+        && service.settings.server_nodes(&application.layout).iter().all(is_on_host)
+    {
+        return Ok(HOST);
+    }
     let mut current = service;
     for _ in &application.services {
         let group = match &current.settings.network_mode {

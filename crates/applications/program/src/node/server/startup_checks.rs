@@ -1,13 +1,25 @@
 //! Ends a run whose program has not started as its scenario means it to.
 
+use std::net::Ipv4Addr;
+
+use seedstorm_base::ids::NodeId;
+
 use super::{Server, end_run};
+
+/// The group of the clients is the first.
+const FIRST_CLIENT: NodeId = NodeId(0);
 
 impl Server {
     /// Ends the run if the program listens elsewhere, because clients would get no answer.
     pub(super) fn check_port(&mut self, now: u64) {
         let Some((by, port)) = self.state.listens_by.zip(self.state.program.port) else { return };
         let ports: Vec<(u16, bool)> = self.sockets().listened().collect();
-        if ports.contains(&(port, true)) {
+        // Clients on the same `localhost` also reach a loopback address, and a port of any other server there.
+        let is_local = self.sockets().shares_stack_with(FIRST_CLIENT);
+        let [listener, me] =
+            [self.sockets().node_behind((Ipv4Addr::LOCALHOST, port).into()), Some(self.sockets().me())];
+        let is_on_localhost = ports.contains(&(port, false)) || !ports.is_empty() && listener != me;
+        if ports.contains(&(port, true)) || is_local && is_on_localhost {
             (self.state.listens_by, self.state.start.listener) = (None, Some(self.state.program.identity()));
         } else if now > by && ports.contains(&(port, false)) {
             end_run(format!(

@@ -6,7 +6,7 @@ use crate::sim::event::Event;
 use crate::sim::trace::RecordKind;
 use seedstorm_base::ids::{Endpoint, NodeId, OpId};
 use seedstorm_base::rng::{content_hash, scale};
-use seedstorm_base::time::Span;
+use seedstorm_base::time::{Span, Time};
 use seedstorm_history::operations::Answer;
 use seedstorm_model::process::Process;
 use seedstorm_model::property::Properties;
@@ -74,6 +74,15 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             Outcome::Redirect(to) if !exists(to) => {
                 it.likely_leader = None;
                 self.back_off(attempt);
+            }
+            Outcome::Refused if W::is_unavailable(&attempt.op, &reply) => {
+                self.clients.record_request(&attempt, None);
+                if !self.clients.healed {
+                    // The statistics count it like a request without any answer, so that an outage is one gap.
+                    let until = (attempt.sent + self.clients.policy.timeout).min(Time::ZERO + self.world.run_for);
+                    self.clients.stats.unanswered(until.max(self.now), attempt.due);
+                }
+                self.end_unsuccessfully(attempt, W::KEEPS_REFUSALS.then_some(reply));
             }
             Outcome::Refused => {
                 self.clients.record_answer(&attempt, self.now);
