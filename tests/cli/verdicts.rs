@@ -3,6 +3,7 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
 mod causes;
+mod clients;
 mod control;
 mod engines;
 mod exits;
@@ -68,6 +69,7 @@ fn with_python_server(program: &str, changes: &Value) -> Option<Sandbox> {
 }
 
 /// A store with the HTTP client. `rules` runs for each request, and can return an answer in place of the store.
+/// The text of a redirect is its location.
 fn with_http_store(rules: &str, changes: &Value) -> Option<Sandbox> {
     let program = format!(
         r#"
@@ -87,7 +89,8 @@ while True:
     if head:
         method, path = head.split()[:2]
         status, text = handle(method, path.partition("=")[2].replace('%23', '#'), body)
-        peer.send(("HTTP/1.1 %d X\r\nContent-Length: %d\r\n\r\n%s" % (status, len(text), text)).encode())
+        more = "Location: %s\r\n" % text if status in (307, 308) else ""
+        peer.send(("HTTP/1.1 %d X\r\n%sContent-Length: %d\r\n\r\n%s" % (status, more, len(text), text)).encode())
     peer.close()
 "#
     );

@@ -10,6 +10,7 @@ use super::run::Job;
 use super::seen;
 use super::tally::{Tally, is_broken};
 use crate::runner::{KERNEL_PROPERTIES, Runner};
+use seedstorm_application::spec::PROTOCOL;
 use seedstorm_base::json;
 use seedstorm_base::rng::Ratio;
 use seedstorm_kernel::scenario::{Document, Expect};
@@ -98,6 +99,8 @@ pub enum CoverageGap {
     },
     /// No property was evaluated in any run.
     AnyCheck,
+    /// The same, and a program has a node for clients, but no workload.
+    Workload,
     /// An assertion or a test that must pass in some run never did.
     Assertion {
         /// Its message, or the name of the test.
@@ -178,6 +181,9 @@ pub struct Coverage {
 
 const NO_CHECK: &str = "no invariant was evaluated in any run; add clients or faults, or name what to check under \
     \"never\", \"sometimes\" or \"checks\"";
+
+const NO_WORKLOAD: &str = "no invariant was evaluated in any run; clients send requests only if the scenario has a \
+    \"workload\"";
 
 const NO_SHARD: &str = "a shard's results are missing, or it stopped early";
 
@@ -260,6 +266,7 @@ impl fmt::Display for CoverageGap {
             Self::Connection => f.write_str(NO_CONNECTION),
             Self::Tests { command, why } => f.write_str(&why_untested(command, why)),
             Self::AnyCheck => f.write_str(NO_CHECK),
+            Self::Workload => f.write_str(NO_WORKLOAD),
             Self::AnyCall => f.write_str("there is no call to break; --faults timing needs none"),
             Self::AnyAttempt => f.write_str("the time ran out before a call was broken; allow more with --for"),
             Self::Calls { points } => write!(f, "injection points that were not tried: {points}; {NO_SHARD}"),
@@ -303,7 +310,8 @@ impl CoverageGap {
                 missing.extend(failing_operations(tally).filter(|_| !is_scripted(job)));
                 missing.extend(missing_assertions(tally));
                 missing.extend(lacks_tests(tally).or(lacks_connections(tally).then_some(Self::Connection)));
-                missing.extend((undecided.is_empty() && checks_nothing(job, tally)).then_some(Self::AnyCheck));
+                let unchecked = if lacks_workload(&job.document) { Self::Workload } else { Self::AnyCheck };
+                missing.extend((undecided.is_empty() && checks_nothing(job, tally)).then_some(unchecked));
             }
         }
         let unseen = required_facts(job).into_iter().filter(|fact| !tally.facts.contains_key(fact));
@@ -342,7 +350,7 @@ impl CoverageGap {
                 None
             }
             Self::Operation { .. } | Self::Verdict { .. } | Self::AnyCheck | Self::Assertion { .. } => None,
-            Self::AnyCall | Self::AnyAttempt | Self::Calls { .. } | Self::Bug { .. } => None,
+            Self::AnyCall | Self::AnyAttempt | Self::Calls { .. } | Self::Bug { .. } | Self::Workload => None,
         }
     }
 
@@ -351,7 +359,7 @@ impl CoverageGap {
         match self {
             Self::Operation { .. } | Self::Verdict { .. } | Self::AnyCheck | Self::Assertion { .. } => true,
             Self::AnyCall | Self::AnyAttempt | Self::Calls { .. } => true,
-            Self::Connection | Self::Tests { .. } => true,
+            Self::Connection | Self::Tests { .. } | Self::Workload => true,
             Self::Fault { .. } => job.document.value()["faults"]["at_least_once"] == true,
             _ => false,
         }
@@ -484,6 +492,15 @@ fn checks_nothing(job: &Job<'_>, tally: &Tally) -> bool {
     let has_others = has_others || !tally.assertions.is_empty();
     // A protocol without invariants is checked for convergence alone.
     !job.runner.properties().is_empty() && tally.evaluated.values().all(|&count| count == 0) && !has_others
+}
+
+/// Returns whether a program has a node for clients, and no workload.
+fn lacks_workload(document: &Document) -> bool {
+    let (scenario, params) = (document.value(), &document.value()["params"]);
+    // In a Compose file, `client` may be a service.
+    let has_clients =
+        scenario["nodes"].get("client").is_some() && (params["containers"] != true || !params["servers"].is_null());
+    document.protocol() == Some(PROTOCOL) && has_clients && scenario["workload"].get("clients").is_none()
 }
 
 /// Returns the fault points that the scenario switches on, and that no run has hit.

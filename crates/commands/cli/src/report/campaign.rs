@@ -15,6 +15,7 @@ pub mod github;
 pub mod junit;
 pub mod kill_matrix;
 mod kill_matrix_chart;
+mod operations;
 pub(crate) mod page;
 pub mod shrink;
 mod suite;

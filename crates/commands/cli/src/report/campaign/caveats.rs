@@ -116,9 +116,9 @@ pub(super) fn undecided(scenarios: &[ScenarioResults]) -> String {
         .collect()
 }
 
-/// Adds to a verdict what [limits](undecided) it.
+/// Adds to a verdict how many operations have succeeded, and what [limits](undecided) it.
 pub(super) fn with_undecided((style, line): (TextStyle, String), scenarios: &[ScenarioResults]) -> (TextStyle, String) {
-    let caveat = undecided(scenarios);
+    let (line, caveat) = (line + &super::operations::succeeded(scenarios), undecided(scenarios));
     (if style == TextStyle::Good && !caveat.is_empty() { TextStyle::Warning } else { style }, line + &caveat)
 }
 

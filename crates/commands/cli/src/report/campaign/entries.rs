@@ -232,5 +232,8 @@ fn of_nondeterminism(recheck: &DeterminismCheck) -> Option<Entry<'_>> {
 fn of_gap(gap: &CoverageGap) -> Entry<'_> {
     let subject =
         if let CoverageGap::Assertion { name, .. } = gap { Subject::Property(name) } else { Subject::Coverage };
-    Entry { subject, ..Entry::remark(Kind::Vacuous, gap) }
+    // Every built-in client has `get` and `put`. This form is valid in JSON and in YAML.
+    let workload = r#""workload": {"clients": 3, "ops": 100, "appends": 0, "cas": 0}"#;
+    let rows = Vec::from_iter((*gap == CoverageGap::Workload).then(|| Content::Command.row("add", workload)));
+    Entry { subject, rows, ..Entry::remark(Kind::Vacuous, gap) }
 }

@@ -81,7 +81,8 @@ pub fn summary(results: &Results) -> String {
     for scenario in &results.scenarios {
         let entries = entries::of_scenario(scenario);
         if entries.iter().any(|entry| entry.kind != Kind::TooFew) {
-            text += &format!("\n### {}\n\n{}\n", escape(&scenario_name(scenario)), escape(&proven(scenario)));
+            let says = proven(scenario) + &super::operations::succeeded(std::slice::from_ref(scenario));
+            text += &format!("\n### {}\n\n{}\n", escape(&scenario_name(scenario)), escape(&says));
             text.extend(entries.iter().map(item));
         }
     }

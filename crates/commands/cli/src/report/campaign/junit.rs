@@ -90,7 +90,8 @@ fn scenario_suite(scenario: &ScenarioResults) -> TestSuite {
     let mut suite = suite(&scenario_name(scenario), cases.into_iter().chain([seen]));
     suite.add_property(("protocol", scenario.protocol.as_str()));
     suite.add_property(("seeds", tally.runs.to_string().as_str()));
-    suite.add_property(("says", proven(scenario).as_str()));
+    let says = proven(scenario) + &super::operations::succeeded(std::slice::from_ref(scenario));
+    suite.add_property(("says", says.as_str()));
     suite
 }
 

@@ -4,7 +4,7 @@ use std::slice::from_ref;
 
 use super::entry::Kind;
 use super::findings::{add_findings, add_remarks};
-use super::{calls, caveats, entries, explored, failed_tests, suite};
+use super::{calls, caveats, entries, explored, failed_tests, operations, suite};
 use crate::report::terminal::{Table, TextReport, TextStyle, clipped, count, plural, short_duration, unknown_note};
 use crate::report::{TextFormat, assertions, ledger};
 use seedstorm_application::large_suite::Extent;
@@ -357,7 +357,8 @@ pub(super) fn scenario_verdict(scenario: &ScenarioResults) -> (TextStyle, String
             let first = gaps.take(1).map(|gap| gap.split([':', ';']).next().unwrap_or_default().to_owned());
             let more = (scenario.missing.len() > 1).then(|| format!("and {} more", scenario.missing.len() - 1));
             let gaps: Vec<String> = first.chain(more).collect();
-            return (style, format!("{word}: no failure in {}, but {}", plural(tally.runs, "seed"), gaps.join(", ")));
+            let line = format!("{word}: no failure in {}, but {}", plural(tally.runs, "seed"), gaps.join(", "));
+            return (style, line + &operations::succeeded(from_ref(scenario)));
         }
         (CampaignVerdict::Safety, _) if tally.suite.is_some() => format!("FAILS: {}", suite_failures(scenario)),
         (CampaignVerdict::Holds, None) if calls::has_attempts(scenario) || !new.is_empty() || is_aimed => {

@@ -36,6 +36,7 @@ pub(crate) fn add_after_answer(out: &mut TextReport, run: &RunSetup<'_>, outcome
     let Some(violation) = &outcome.violation else { return };
 
     add_faults(out, scenario, outcome);
+    summary::add_operations(out, &outcome.clients);
     super::losses::add(out, outcome);
     let others = outcome.assertions.iter().filter(|(name, it)| it.failed > 0 && **name != violation.property);
     let others = others.filter(|(_, it)| it.kind != AssertionKind::Test || outcome.failed_tests.is_empty());
