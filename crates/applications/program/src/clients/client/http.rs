@@ -10,7 +10,7 @@ use super::location::Location;
 use super::wrapped::{self, Values};
 use super::{Failed, NO_SUCH_OPERATION, request_for};
 
-/// The host that requests name. A server that puts it into a redirect means itself.
+/// The host that requests name. A server that puts it into a redirect means itself, unless a service has this name.
 const HOST: &str = "server";
 
 /// A whole request.
@@ -104,7 +104,7 @@ async fn exchange(line: &mut Line, text: &str, headers: &BTreeMap<String, String
         let next = next.map_err(|why| line.dead_end(&format!("HTTP {status} {why}")))?;
         match next.authority {
             None => line.follow("", None, &next.path)?,
-            Some((host, port)) if host == HOST => line.follow("", port, &next.path)?,
+            Some((host, port)) if host == HOST && !line.is_machine(HOST) => line.follow("", port, &next.path)?,
             Some((host, port)) => {
                 let port = port.unwrap_or(80);
                 line.follow(&host, Some(port), &next.path)?;

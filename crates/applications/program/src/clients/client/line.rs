@@ -169,6 +169,12 @@ impl Line {
         Ok(())
     }
 
+    /// Whether this is the first name of a machine, and not an alias such as that of its group.
+    pub(super) fn is_machine(&self, name: &str) -> bool {
+        let hosts = &self.network.hosts;
+        hosts.machine_named(name).is_some_and(|node| hosts.name_of(node) == name)
+    }
+
     /// The failure of an operation whose redirect cannot be followed, for this reason.
     pub(super) fn dead_end(&self, why: &str) -> Failed {
         self.note_error(why);
