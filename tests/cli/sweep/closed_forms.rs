@@ -105,8 +105,9 @@ fn nothing_recovers_if_nothing_failed() {
 }
 
 #[test]
-fn the_best_point_does_not_have_the_widest_interval() {
-    let (results, ..) = swept("raft --vary crashes=0,10 --metric availability --seeds 40");
-    let [calm, crashing] = [0, 1].map(|cell| figure(&results, cell, "availability").estimate().width());
-    assert!(calm < crashing, "{calm:?} {crashing:?}");
+fn the_interval_of_a_point_without_failures_does_not_make_a_curve_flat() {
+    let (results, text, _) = swept("raft --vary crashes=0,30 --metric availability --seeds 10");
+    let [calm, crashing] = [0, 1].map(|cell| figure(&results, cell, "availability"));
+    assert!(calm.estimate().contains(crashing.value), "{calm:?} {crashing:?}");
+    assert!(!text.contains("flat within"), "{text}");
 }

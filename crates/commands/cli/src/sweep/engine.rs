@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread;
 
-use super::cell::{Cell, Figure};
+use super::cell::Cell;
 use super::design::Design;
 use super::journal::{FinishedCell, Journal, Line, append};
 use super::precision::next_check;
@@ -18,7 +18,6 @@ use super::results::merge_metrics;
 use super::sample::{FORCED_WRITES, Metric, Observation, RECOVERY, Sample, Wanted};
 use seedstorm_base::rng::{Digest, Seed};
 use seedstorm_campaign::campaign::Job;
-use seedstorm_campaign::campaign::stats::{Estimate, proportion};
 use seedstorm_campaign::parallel::parallel;
 use seedstorm_campaign::runner::{RunOptions, Runner};
 use seedstorm_kernel::panics::catch_panic;
@@ -382,16 +381,7 @@ impl ActiveCell<'_> {
         let metrics = merge_metrics(self.metrics.iter().cloned());
         cell.narrow = design.precision.as_ref().is_some_and(|until| {
             let unit = super::unit_of(&metrics, &until.metric);
-            // If all operations had the same result, a rare failure of a whole run may still be missing. So the
-            // precision is that of one observation for each run.
-            let is_share = samples.iter().any(|it| matches!(it.seen.get(&until.metric), Some(Observation::Share(..))));
-            let of_runs = |figure: Figure| match proportion(figure.value * figure.runs as f64, figure.runs as f64) {
-                Some(Estimate { low, high, .. }) if is_share && figure.value.fract() == 0.0 => {
-                    Figure { low, high, ..figure }
-                }
-                _ => figure,
-            };
-            cell.figure(&until.metric).is_some_and(|figure| until.is_met(&of_runs(figure), unit))
+            cell.figure(&until.metric).is_some_and(|figure| until.is_met(&figure, unit))
         });
         FinishedCell { cell, metrics }
     }

@@ -82,9 +82,6 @@ pub fn share(runs: &[Part]) -> Option<Estimate> {
     }
     let value = runs.iter().map(|run| run.0).sum::<f64>() / whole;
     match effective_sample_size(runs, value) {
-        // If nothing failed, nothing shows that failures come together. With one observation for each run, the best
-        // point of a curve would have by far the widest interval.
-        Some(_) if value == 0.0 || value == 1.0 => proportion(value * whole, whole),
         Some(effective) => proportion(value * effective, effective),
         // A single run does not show how much runs vary.
         None => Some(Estimate { value, low: None, high: None }),

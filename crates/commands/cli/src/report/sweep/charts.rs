@@ -273,9 +273,7 @@ impl<'a> ChartBuilder<'a> {
                 open: true,
             });
         }
-        // If every operation had the same result, no run shows how much runs vary, and a band would be a guess.
-        let is_share = unit_of(&self.results.metrics, &self.spec.figure) == sample::Unit::Share;
-        if is_share && (y == 0.0 || y == 1.0) && !is_violation(&self.spec.figure) {
+        if has_no_band(self.results, &self.spec.figure, y) {
             return Some(Point { x, y, low: y, high: y, open: false });
         }
         Some(Point { x, y, low, high, open: figure.above })
@@ -500,6 +498,13 @@ fn longest_axis(design: &Design) -> Option<usize> {
         }
     }
     longest
+}
+
+/// Whether a value is a share in which every operation had the same result. Its interval only bounds what the runs may
+/// have missed, and as a band it would make the best point of a curve look the least certain.
+pub(super) fn has_no_band(results: &Results, figure: &str, value: f64) -> bool {
+    let is_share = unit_of(&results.metrics, figure) == sample::Unit::Share;
+    is_share && (value == 0.0 || value == 1.0) && !is_violation(figure)
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::charts::{figure_words, headlines, misleading_uptime};
+use super::charts::{figure_words, has_no_band, headlines, misleading_uptime};
 use super::page::listed;
 use crate::settings::{self, PlainFault, SHORT_NAMES, fault_kind, random_faults};
 use crate::sweep::axis::{Axis, Unit};
@@ -28,7 +28,11 @@ impl Curve {
         for cell in &results.cells {
             let mut others = results.header.design.coordinates(cell.cell);
             others.remove(axis);
-            lines.entry(others).or_default().extend(cell.figure(figure));
+            let drawn = cell.figure(figure).map(|it| match has_no_band(results, figure, it.value) {
+                true => Figure { low: None, high: None, ..it },
+                false => it,
+            });
+            lines.entry(others).or_default().extend(drawn);
         }
         lines.values().map(|line| Self::of_line(line)).max().unwrap_or(Self::Absent)
     }

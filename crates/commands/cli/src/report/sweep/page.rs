@@ -358,7 +358,7 @@ fn indented_json(value: &Value, depth: usize) -> String {
 /// The methods by which confidence intervals are computed.
 const INTERVAL_METHODS: &str = "Confidence intervals. Proportions of runs: Wilson, or Clopper and Pearson if there are fewer \
     than 20 hits or misses. Shares: the same, with the effective number of operations derived from the variance \
-    between runs (Korn and Graubard); if all operations had the same result, they count as independent. Rates: the wider of Garwood's interval and the one from the variance between \
+    between runs (Korn and Graubard). Rates: the wider of Garwood's interval and the one from the variance between \
     runs. Means: Student's distribution over runs. Quantiles: order statistics with the effective number of \
     independent values (Woodruff).";
 

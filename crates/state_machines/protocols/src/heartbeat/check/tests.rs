@@ -232,32 +232,32 @@ fn detection_time_counts_from_the_first_crash_of_an_outage() {
 #[test]
 fn mistake_recurrence_and_duration_are_measured() {
     let mut harness = Harness::<StrongAccuracy>::new();
-    harness.suspects(100, 0, 1);
-    harness.trusts(130, 0, 1);
-    harness.suspects(200, 1, 0);
-    harness.suspects(300, 0, 1);
-    harness.event(400, &WorldEvent::Phase(Phase::Liveness));
-    harness.trusts(450, 0, 1);
-    assert_eq!(harness.times(500, "mistake_recurrence"), Some(vec![Span::ms(200)]));
-    assert_eq!(harness.times(500, "mistake_duration"), Some(vec![Span::ms(30)]));
-    assert_eq!(harness.reading(500, "mistakes"), Reading::Rate { count: 3, over: 2_400_000_000 });
-    let share = harness.reading(500, "query_accuracy");
-    // Six pairs for 400 ms; mistaken for 30, 200 and 100 ms.
+    harness.suspects(400, 0, 1);
+    harness.trusts(430, 0, 1);
+    harness.suspects(500, 1, 0);
+    harness.suspects(600, 0, 1);
+    harness.event(700, &WorldEvent::Phase(Phase::Liveness));
+    harness.trusts(750, 0, 1);
+    assert_eq!(harness.times(800, "mistake_recurrence"), Some(vec![Span::ms(200)]));
+    assert_eq!(harness.times(800, "mistake_duration"), Some(vec![Span::ms(30)]));
+    assert_eq!(harness.reading(800, "mistakes"), Reading::Rate { count: 3, over: 2_400_000_000 });
+    let share = harness.reading(800, "query_accuracy");
+    // Six pairs for the 400 ms after the first timeout; mistaken for 30, 200 and 100 ms.
     assert_eq!(share, Reading::TimeShare { part: 2_070_000_000, whole: 2_400_000_000 });
-    harness.crash(600, 2);
-    assert_eq!(harness.reading(700, "query_accuracy"), share, "later events do not count");
+    harness.crash(900, 2);
+    assert_eq!(harness.reading(1000, "query_accuracy"), share, "later events do not count");
 }
 
 #[test]
 fn mistakes_count_until_the_first_crash() {
     let mut harness = Harness::<StrongAccuracy>::new();
-    harness.suspects(100, 0, 1);
-    harness.trusts(150, 0, 1);
-    harness.crash(200, 2);
-    harness.suspects(250, 0, 2);
-    assert_eq!(harness.reading(500, "mistakes"), Reading::Rate { count: 1, over: 1_200_000_000 });
+    harness.suspects(400, 0, 1);
+    harness.trusts(450, 0, 1);
+    harness.crash(500, 2);
+    harness.suspects(550, 0, 2);
+    assert_eq!(harness.reading(800, "mistakes"), Reading::Rate { count: 1, over: 1_200_000_000 });
     assert_eq!(
-        harness.reading(500, "query_accuracy"),
+        harness.reading(800, "query_accuracy"),
         Reading::TimeShare { part: 1_150_000_000, whole: 1_200_000_000 }
     );
 }
