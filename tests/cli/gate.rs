@@ -4,6 +4,7 @@ mod bugs;
 mod corpus;
 mod determinism;
 mod doubts;
+mod effects;
 mod findings;
 mod input;
 mod outputs;

@@ -7,7 +7,7 @@ use super::{Run, WITHOUT_LIBC, application, application_of, build, store};
 use crate::project::{Project, effective_faults, number, text};
 
 /// The value of `ENGINE` in `crates/applications/program/src/context/environment.rs` for which `DIGESTS` holds.
-const PINNED_ENGINE: u64 = 9;
+const PINNED_ENGINE: u64 = 10;
 const DIGESTS: &str = "
 pinned.yaml 5b823c43b93510e57ee93649a7e0a86c
 clients.yaml beaa83bd0bd88946dc2548e93bbe6072

@@ -23,6 +23,7 @@ pub mod setup_mistake;
 pub mod stepwise;
 mod timeouts;
 mod typed;
+mod unused;
 #[doc(hidden)]
 pub mod view;
 

@@ -60,6 +60,10 @@ pub trait Workload<P: Process>: Sized {
         false
     }
 
+    /// Whether it has any operations. Only [`NoClients`] has none.
+    #[doc(hidden)]
+    const HAS_OPERATIONS: bool = true;
+
     /// Whether the history also has the replies that refuse an operation.
     const KEEPS_REFUSALS: bool = false;
 
@@ -267,6 +271,8 @@ pub struct NoParams {}
 
 impl<P: Process> Workload<P> for NoClients {
     type Params = NoParams;
+
+    const HAS_OPERATIONS: bool = false;
 
     fn new(_params: &NoParams) -> Self {
         Self

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use seedstorm_application::settings::{ClientKind, Servers, Settings};
+use seedstorm_application::settings::{ClientKind, Servers, Settings, Sql};
 use seedstorm_application::spec::{Application, CLIENT_GROUP, GROUPS, Naming, PROTOCOL, Role, SERVER_GROUP, StartUp};
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::rng::RandomSource;
@@ -87,6 +87,13 @@ impl Protocol for AnyProgram {
 
     fn own_facts(config: &Config) -> Vec<OwnFact> {
         declared_facts::kinds(&config.settings)
+    }
+
+    fn doubts(config: &Config, _hop: Span) -> Vec<ParamError> {
+        let Settings { sql, client, .. } = &*config.settings;
+        let is_unused = *sql != Sql::default() && !matches!(client, ClientKind::Postgres | ClientKind::Mariadb);
+        let doubt = || ParamError::new("sql", "has no effect: only the postgres and mariadb clients use it");
+        is_unused.then(doubt).into_iter().collect()
     }
 
     fn voters(_: &Node) -> Option<Voters> {

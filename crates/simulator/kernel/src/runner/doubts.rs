@@ -1,6 +1,7 @@
 //! What is valid in a scenario, but cannot have been meant: faults that cannot happen, and settings that contradict
 //! each other. Such a scenario still runs, and tests less than it seems to.
 
+use super::unused;
 use crate::scenario::Scenario;
 use crate::sim::config::LossOn;
 use seedstorm_model::fault::draw::{PlanContext, RuledOut};
@@ -14,6 +15,10 @@ pub(super) struct Known<'a> {
     pub(super) inapplicable: Vec<&'static str>,
     pub(super) of_params: Vec<ParamError>,
     pub(super) clients_are_nodes: bool,
+    /// Whether its workload has operations for clients.
+    pub(super) has_operations: bool,
+    /// Whether its nodes have files and sockets, as programs and services have.
+    pub(super) has_machines: bool,
 }
 
 /// Each doubt, as the path of a field and what is wrong there.
@@ -26,8 +31,9 @@ pub(super) fn all(
     let of_params = known.of_params.iter().map(|doubt| format!("params.{}: {}", doubt.field, doubt.message));
     let of_faults = scenario.faults.futile(context, known.ruled_out).into_iter().map(|doubt| format!("faults.{doubt}"));
     let of_clients = of_clients(scenario, policy).filter(|_| !known.clients_are_nodes);
-    let of_load = idle_clients(scenario, policy);
-    of_params.chain(of_faults).chain(of_names(scenario, known)).chain(of_clients).chain(of_load).collect()
+    let of_load = idle_clients(scenario, policy).filter(|_| known.has_operations);
+    let doubts = of_params.chain(of_faults).chain(of_names(scenario, known)).chain(of_clients).chain(of_load);
+    doubts.chain(unused::settings(scenario, policy, known)).collect()
 }
 
 /// Whoever writes `"ops": 0` means it.

@@ -181,6 +181,8 @@ impl<P: Protocol> ProtocolSetup<P> {
             inapplicable: P::Checks::inapplicable(config),
             of_params: P::doubts(config, scenario.network.latency.lower()),
             clients_are_nodes: self.settings.info.clients_are_nodes,
+            has_operations: P::Workload::HAS_OPERATIONS,
+            has_machines: P::Node::HAS_SOCKETS,
         };
         self.settings.doubts(scenario, self.tolerated_losses(scenario), &known)
     }
