@@ -1,9 +1,11 @@
 //! A setting that is accepted has an effect. For each setting of faults, workloads and clients in the schema, another
 //! value changes some run, or seedstorm says that the setting does not apply.
 //!
-//! `effects.json` has the scenarios, two values for each setting, and the exceptions with their reasons.
+//! `effects.json` has the scenarios, two values for each setting, what must be set beside it, the expected refusals, and
+//! the exceptions with their reasons.
 
 use std::collections::BTreeMap;
+use std::ops::ControlFlow::{Break, Continue};
 use std::path::Path;
 
 use serde_json::{Value, json};
@@ -49,12 +51,16 @@ impl Trials {
         keys.into_iter().find_map(|key| self.table[section].get(key))
     }
 
-    /// What a run did, and what seedstorm said about it. A refused scenario did nothing.
-    fn run(&self, scenario: &Value, seed: u64) -> (Option<Value>, String) {
+    /// What a run did and the notes about it, or why the scenario was refused.
+    fn run(&self, scenario: &Value, seed: u64) -> Result<(Value, String), String> {
         self.lab.write("it.json", &scenario.to_string());
         let said = self.lab.run(&["run", "it.json", "--json", "--seed", &seed.to_string()]);
-        let done = |outcome: &Value| json!([outcome["digest"], outcome["clients"], outcome["verdict"]]);
-        ((said.code != 2).then(|| done(&said.json()["outcome"])), said.err + &said.out)
+        if said.code == 2 {
+            return Err(said.err);
+        }
+        let run = said.json();
+        let outcome = &run["outcome"];
+        Ok((json!([outcome["digest"], outcome["clients"], outcome["verdict"]]), run["notes"].to_string()))
     }
 
     fn check(&mut self, system: &str, base: &Value, path: &str) {
@@ -74,21 +80,16 @@ impl Trials {
             set(&mut scenario, path, value);
             scenario
         };
-        let mut problem = "changes no run".to_owned();
-        for seed in 0..SEEDS {
-            let [(one, first), (other, second)] = [0, 1].map(|n| self.run(&with(&values[n]), seed));
-            let is_refused = one.is_none() || other.is_none();
-            let (refusal, doubt) = (format!("{path}: "), format!("{path}: has no effect"));
-            let said = first + &second;
-            if said.contains(if is_refused { &refusal } else { &doubt }) || !is_refused && one != other {
-                return;
-            }
-            if is_refused {
-                problem = format!("cannot be tried: {}", said.chars().take(300).collect::<String>());
-                break;
-            }
-        }
-        self.problems.push(format!("{system}:{path} {problem}"));
+        let refusal = self.entry("refusals", system, path).and_then(Value::as_str);
+        let problem = (0..SEEDS).try_for_each(|seed| match [0, 1].map(|n| self.run(&with(&values[n]), seed)) {
+            [Err(error), _] | [_, Err(error)] if refusal.is_some_and(|it| error.contains(it)) => Break(None),
+            [Err(error), _] | [_, Err(error)] => Break(Some(error)),
+            [Ok((one, _)), Ok((other, _))] if one != other => Break(None),
+            [_, Ok((_, notes))] if notes.contains(&format!("{path}: has no effect")) => Break(None),
+            _ => Continue(()),
+        });
+        let problem = problem.break_value().unwrap_or(Some("it changes no run".to_owned()));
+        self.problems.extend(problem.map(|problem| format!("{system}:{path}: {}", problem.trim())));
     }
 
     /// Tries the fields of each kind of random fault that the system accepts, and the other settings of `faults`.
@@ -109,7 +110,7 @@ impl Trials {
                 required.filter_map(Value::as_str).map(|field| (field, self.table["required"][field].clone()));
             let mut base = scenario.clone();
             base["faults"] = json!({ &name: required.collect::<Value>() });
-            if self.run(&base, 0).0.is_none() && system == "raft" {
+            if system == "raft" && self.run(&base, 0).is_err() {
                 continue;
             }
             for field in fields.keys().filter(|field| !skipped.contains(&field.as_str())) {
