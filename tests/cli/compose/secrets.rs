@@ -221,3 +221,26 @@ fn an_archive_omits_a_file_with_a_password_in_json() {
     assert_has(&expect(&lab, 0, "pack bug.json").out, &["project/app.env"]);
     assert!(!shell(&lab, "cat bug.tar").contains("HIDDEN"));
 }
+
+#[test]
+fn the_errors_of_servers_have_no_secret() {
+    if !require("busybox") {
+        return;
+    }
+    let compose = r"
+services:
+  store: {command: busybox nc -ll -p 80 -e sh answer, environment: {DB_PASSWORD: '${P}'}}
+x-seedstorm:
+  client: {http: {get: 'GET /{key}', put: 'PUT /{key} {value}'}}
+  servers: store
+  port: 80
+  workload: {clients: 1, ops: 10, appends: 0, cas: 0}
+  run_for: 2s
+";
+    let answer = r#"read -r method rest; [ $method = GET ] && status=404 || status=403
+printf 'HTTP/1.1 %s X\r\nContent-Length: 8\r\n\r\n%s' $status $DB_PASSWORD; cat >/dev/null"#;
+    let lab = project(compose, &[("answer", answer), (".env", "P=HIDDEN-1\n")]);
+    let said = lab.run(&["run", "compose.yaml", "--faults", "none"]);
+    assert_has(&said.unwrapped(), &["HTTP 403 [secret:P]"]);
+    assert!(!said.out.contains("HID"), "{}", said.out);
+}

@@ -166,7 +166,8 @@ fn each_setting_of_faults_workloads_and_clients_has_an_effect_on_programs() {
     trials.check_faults("redis", &SCHEDULE);
     trials.check_workload("redis");
     let scenario = trials.table["systems"]["redis"].clone();
-    for field in ["client", "port", "plain_reads", "sql", "long_partitions"] {
+    // `servers`, `network_mode` and `long_partitions` need several services. The tests of Compose files have them.
+    for field in ["client", "port", "plain_reads", "sql"] {
         trials.check("redis", &scenario, &format!("params.{field}"));
     }
     trials.finish();

@@ -266,7 +266,7 @@ pub struct Settings {
     pub fault_level: Option<FaultLevel>,
     /// Whether every fifth seed of the levels "default" and "harsh" ends with a partition of 60 to 90 seconds, and as
     /// long again to recover. This applies only if all tests run after the faults. Default: true, unless the scenario
-    /// states `run_for`.
+    /// states `run_for` or the length of its `boot`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub long_partitions: Option<bool>,
     /// Stops the faults when the test has got far enough, even if `run_for` has not passed. seedstorm sets this from

@@ -109,6 +109,8 @@ pub fn complete(
         stored::edit(&mut scenario.params, |settings| discovery.loop_limits.apply(settings))?;
         add_boot(scenario, &application, &discovery, period)?;
         long_partition::complete(&application, scenario, length.is_some())?;
+    } else if application.shared_settings().fault_level.is_some() {
+        long_partition::complete(&application, scenario, true)?;
     }
     let mut level = None;
     stored::edit(&mut scenario.params, |settings| level = settings.fault_level.take())?;

@@ -161,7 +161,7 @@ impl Role {
         let servers = settings.server_nodes(layout).len();
         let secrets = Secrets::of(settings);
         let (kind, sql) = (secrets.reveal_in(&client), secrets.reveal_in(&sql));
-        let config = Rc::new(ClientConfig { kind, sql, port, plain_reads, servers });
+        let config = Rc::new(ClientConfig { kind, sql, port, plain_reads, secrets, servers });
         let mut sockets = Sockets::new(node, layout.len());
         if cluster.is_client_on_localhost(node) {
             sockets.set_topology(cluster.hosts.topology());

@@ -18,6 +18,7 @@ use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 
+use seedstorm_application::secrets::Secrets;
 use seedstorm_application::settings::{ClientKind, Sql};
 use seedstorm_base::ids::{NodeId, OpId};
 use seedstorm_base::rng::Stream;
@@ -26,7 +27,6 @@ use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_kv::kv::{Answer, Op, Reply};
 use seedstorm_machine::hosts::Hosts;
 use seedstorm_machine::net::{Segment, Sockets};
-use seedstorm_operations::excerpt;
 
 use super::records::Records;
 use line::{Line, Network};
@@ -63,6 +63,8 @@ pub(crate) struct ClientConfig {
     pub(crate) sql: Sql,
     pub(crate) port: u16,
     pub(crate) plain_reads: bool,
+    /// They are masked in the errors of servers.
+    pub(crate) secrets: Secrets,
     /// How many servers there are.
     pub(crate) servers: usize,
 }
@@ -112,7 +114,8 @@ pub(crate) struct Clients {
 impl Clients {
     /// `scripted` has the values that a script writes.
     pub(crate) fn new(config: Rc<ClientConfig>, sockets: Sockets, hosts: Hosts, scripted: Vec<String>) -> Self {
-        let (network, values) = (Rc::new(Network::new(sockets, hosts)), Rc::new(Values::new(scripted)));
+        let (network, values) =
+            (Rc::new(Network::new(sockets, hosts, config.secrets.clone())), Rc::new(Values::new(scripted)));
         Self { config, network, values, open: Vec::new(), answered: Vec::new() }
     }
 
@@ -154,14 +157,14 @@ impl Clients {
                 Err(Failed::Refused(why)) => replies.push((*id, Reply::Refused(why))),
                 Err(Failed::Unclear) => {}
                 Err(Failed::Setting(_, why)) if !self.answered.is_empty() => {
-                    records.error(*server, kind, excerpt(why.trim()));
+                    records.error(*server, kind, self.network.quote(&why));
                     replies.push((*id, Reply::Busy));
                 }
                 Err(Failed::Statement(_, why)) if self.answered.contains(kind) => {
-                    records.error(*server, kind, excerpt(why.trim()));
+                    records.error(*server, kind, self.network.quote(&why));
                 }
                 Err(Failed::Setting(field, why) | Failed::Statement(field, why)) => {
-                    give_up(ScenarioError::new(format!("params.{field}"), why))
+                    give_up(ScenarioError::new(format!("params.{field}"), self.config.secrets.mask(&why)))
                 }
             }
             false

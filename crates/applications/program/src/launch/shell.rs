@@ -50,7 +50,8 @@ fn place_of_script(command: &Command) -> Option<usize> {
     (place < command.args.len()).then_some(place)
 }
 
-/// Replaces each relative path that the script executes with the one that `find` returns.
+/// Replaces each relative path that the script executes with the one that `find` returns, unless the machine has such a
+/// file by then, as it has after `tar x` or `make`.
 ///
 /// A path stays if the script may mean a file of its machine: after a `cd`, or after it has used that name otherwise,
 /// as in `cp /opt/server .; ./server`.
@@ -73,7 +74,9 @@ fn with_absolute_programs(script: &str, mut find: impl FnMut(&str) -> Option<Str
             let is_meant = text.contains('/') && !text.starts_with('/') && !arguments.contains(&file_name(text));
             let found = is_meant.then(|| find(text)).flatten();
             if let Some(path) = found.as_deref().and_then(|path| shlex::try_quote(path).ok()) {
-                result.extend([&script[copied..word.start()], &*path]);
+                let own = word.as_str();
+                let choice = format!(r#""$([ -e {own} ] && echo {own} || echo {path})""#);
+                result.extend([&script[copied..word.start()], &choice]);
                 copied = word.end();
             }
         }
@@ -99,7 +102,8 @@ mod tests {
             "id=$(DB --id)\nwhile :; do DB; done",
         ] {
             for path in ["./db", "bin/db", "\"./db\""] {
-                assert_eq!(replaced(&script.replace("DB", path)), script.replace("DB", "/p/db"));
+                let choice = format!(r#""$([ -e {path} ] && echo {path} || echo /p/db)""#);
+                assert_eq!(replaced(&script.replace("DB", path)), script.replace("DB", &choice));
             }
         }
     }

@@ -29,17 +29,22 @@ pub(super) fn constant_words(message: &str) -> Option<String> {
     }
     // A line of JSON is no collection of values.
     let text = regex(QUOTED).replace_all(message.trim_start_matches('{'), unquoted);
+    // What a key calls the message also counts within brackets, as in Rust's `Custom { error: "the log is empty" }`.
+    let quoted = regex(QUOTED);
+    let keyed = quoted.captures_iter(message).filter(|it| it.name("key").is_some());
+    let text = keyed.fold(text.into_owned(), |all, it| format!("{all} {}", group(&it, "text")));
     let text = regex(SETTING).replace_all(&text, " $text ");
     let text = regex(VALUES).replace_all(&text, " ");
     let words: Vec<&str> = text.split(|char: char| !char.is_alphabetic()).filter(|word| !word.is_empty()).collect();
     (!words.is_empty()).then(|| words.join(" "))
 }
 
-/// A quoted text is a value, unless it is a path, or a phrase as in Rust's `Error: "the log is empty"`.
+/// A quoted text is a value, unless it is a path, or a phrase as in Rust's `Error: "the log is empty"`. One with a
+/// key is added later.
 fn unquoted(quoted: &Captures<'_>) -> String {
     let text = quoted.name("text").or(quoted.name("value")).map_or("", |text| text.as_str());
-    let is_phrase = quoted.name("key").is_some() || group(quoted, "text").contains(' ');
-    format!(" {} ", if is_phrase || text.starts_with('/') { text } else { "" })
+    let is_kept = group(quoted, "text").contains(' ') || text.starts_with('/');
+    format!(" {} ", if is_kept && quoted.name("key").is_none() { text } else { "" })
 }
 
 #[cfg(test)]
@@ -72,6 +77,8 @@ mod tests {
             r#"Error: "the WORD is empty""#,
             r#"time="12:00:01" level=fatal msg="no WORD""#,
             "level=fatal reason=WORD",
+            r#"Error: Custom { kind: Other, error: "the WORD is empty" }"#,
+            r#"12:00:01 FATAL cannot start {"error": "no WORD"}"#,
             r#"{"level":"fatal","msg":"cannot start","error":"WORD"}"#,
             "db: a.c:6: load_WORD: Assertion `n > 0' failed.",
         ] {

@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use std::rc::Rc;
 use std::task::Poll;
 
+use seedstorm_application::secrets::Secrets;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::{RandomSource, RngKey, Seed, Stream};
 use seedstorm_machine::hosts::Hosts;
@@ -28,6 +29,7 @@ pub(super) struct Network {
     pub(super) sockets: RefCell<Sockets>,
     me: NodeId,
     hosts: Hosts,
+    secrets: Secrets,
     opened: Cell<i32>,
     /// Connections that wait for another operation.
     idle: RefCell<Vec<(Port, i32)>>,
@@ -36,9 +38,9 @@ pub(super) struct Network {
 }
 
 impl Network {
-    pub(super) fn new(sockets: Sockets, hosts: Hosts) -> Self {
+    pub(super) fn new(sockets: Sockets, hosts: Hosts, secrets: Secrets) -> Self {
         let (opened, idle, errors) = Default::default();
-        Self { me: sockets.me(), sockets: sockets.into(), hosts, opened, idle, errors }
+        Self { me: sockets.me(), sockets: sockets.into(), hosts, secrets, opened, idle, errors }
     }
 
     /// The machine that a server means by a name or an address. By `localhost`, or by no name, it means its own.
@@ -56,8 +58,13 @@ impl Network {
         self.sockets.borrow().node_behind((address, port).into())
     }
 
+    /// The start of a server's error, without secrets.
+    pub(super) fn quote(&self, error: &str) -> String {
+        excerpt(self.secrets.mask(error).trim())
+    }
+
     pub(super) fn note_error(&self, server: NodeId, error: &str) {
-        self.errors.borrow_mut().push((server, excerpt(error.trim())));
+        self.errors.borrow_mut().push((server, self.quote(error)));
     }
 
     /// Closes the idle connections that their servers have closed, or on which they have sent something.

@@ -5,8 +5,10 @@
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
+use std::sync::LazyLock;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
+use regex_lite::Regex;
 use serde_json::Value as Json;
 
 /// The answer neither has one value, nor says that the key has none.
@@ -17,6 +19,11 @@ pub(super) struct Unclear;
 const MISSING: [&str; 5] = ["notfound", "nosuchkey", "notexist", "nokey", "notset"];
 /// The same as a whole answer, in lower case.
 const NOTHING: [&str; 6] = ["", "nil", "(nil)", "<nil>", "none", "undefined"];
+
+/// Matches a wrapper without a value, in lower case: `value:`, `{'value': none}` or `<value></value>`.
+static EMPTY_WRAPPER: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(r#"[:=]\s*(?:none|null|nil|undefined|''|"")?[\s})]*$|^(?:<[^<>]*>\s*)+$"#).expect("it is valid")
+});
 
 /// What clients know about the values that they write.
 pub(super) struct Values {
@@ -64,8 +71,7 @@ impl Values {
         match written[..] {
             [value] if is_printable && !self.are_bare.get() => Some(value.to_owned()),
             [] if NOTHING.contains(&lower.as_str()) || says_missing(text) => None,
-            // Only the label is left of `value: c0#1`.
-            [] if is_printable && lower.ends_with([':', '=']) => None,
+            [] if is_printable && EMPTY_WRAPPER.is_match(&lower) && self.decoded(text).is_none() => None,
             _ => Some(self.decoded(text).unwrap_or_else(|| text.to_owned())),
         }
     }
@@ -184,6 +190,7 @@ mod tests {
             r#"{"value": "{\"value\": \"c0#1\"}"}"#,
             "value: c0#1\r",
             "<value>c0#1</value>",
+            "YzAjMQ==",
         ] {
             assert_eq!(read(answer), Ok(Some("c0#1".to_owned())), "{answer}");
         }
@@ -198,6 +205,9 @@ mod tests {
             "(nil)",
             "Key not found",
             "value: ",
+            "value: null",
+            "{'value': None}",
+            "<value></value>",
             r#"{"value": null, "node": "db1"}"#,
             r#"{"3": ""}"#,
             r#"{"key": "3", "found": false}"#,
