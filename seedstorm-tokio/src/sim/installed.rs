@@ -71,7 +71,7 @@ impl Resident for Installed {
         let servers = io.layout().groups()[1].members.clone();
         let server = NodeId(servers.start + self.attempts.random_for(id, io).below(servers.len() as u64) as u32);
         self.server.sockets().begin_turn(io.now().0, &io.conditions());
-        self.clients.begin(&mut self.server, (id, op), server);
+        self.clients.begin(&mut self.server, (id, op), (server, 0));
     }
 
     fn synced(&mut self, upto: WriteId) {
