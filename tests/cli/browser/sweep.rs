@@ -12,12 +12,17 @@ use super::run::save_picture;
 const SCENARIO: &str = r#"{ "seedstorm": 1, "about": "replicas on a network that loses messages", "protocol": "raft", "nodes": 3,
   "workload": { "kind": "kv", "clients": 2, "ops": 30, "keys": 2 }, "run_for": "3s", "settle": "1s" }"#;
 
-/// Opens the page of a sweep over loss and nodes.
-fn open_sweep(browser: &Browser) -> TempDir {
+/// Opens the page of a sweep over loss and nodes, with these further options.
+fn open_sweep(browser: &Browser, options: &[&str]) -> TempDir {
     let folder = TempDir::new().unwrap();
     std::fs::write(folder.path().join("lossy.json"), SCENARIO).unwrap();
     let args = ["sweep", "lossy.json", "--vary", "network.loss=0%..20%/10%", "--vary", "nodes=3,5", "--seeds", "20"];
-    let output = Command::new(env!("CARGO_BIN_EXE_seedstorm")).current_dir(folder.path()).args(args).output().unwrap();
+    let output = Command::new(env!("CARGO_BIN_EXE_seedstorm"))
+        .current_dir(folder.path())
+        .args(args)
+        .args(options)
+        .output()
+        .unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     browser.open_without_script(&folder.path().join("reports/lossy/index.html"));
     folder
@@ -26,7 +31,7 @@ fn open_sweep(browser: &Browser) -> TempDir {
 #[test]
 fn it_shows_charts_figures_and_the_command() {
     let Some(browser) = Browser::start() else { return };
-    let _folder = open_sweep(&browser);
+    let _folder = open_sweep(&browser, &[]);
     // Charts are SVG, so their labels are part of the text.
     let text = browser.script("return document.body.textContent").as_str().unwrap().to_owned();
     for words in [
@@ -53,7 +58,7 @@ fn it_shows_charts_figures_and_the_command() {
 #[test]
 fn four_charts_stand_in_pairs_or_shrink_and_the_rest_is_folded() {
     let Some(browser) = Browser::start() else { return };
-    let _folder = open_sweep(&browser);
+    let _folder = open_sweep(&browser, &["--metric", "availability,latency,messages_per_operation"]);
     let charts = "[...document.querySelectorAll('svg')].filter((chart) => chart.checkVisibility())";
     let shown = format!("return {charts}.map((chart) => chart.closest('figure').id)");
     let rows = format!("return new Set({charts}.map((chart) => chart.getBoundingClientRect().top)).size");
@@ -64,7 +69,7 @@ fn four_charts_stand_in_pairs_or_shrink_and_the_rest_is_folded() {
     );
     for (width, expected) in [(1400, 2), (1000, 2), (700, 4), (420, 4)] {
         browser.emulate_width(width);
-        let four = json!(["served_time_share", "availability", "latency-p99", "served_time_share-heat"]);
+        let four = json!(["availability", "availability-heat", "latency-p99", "messages_per_operation"]);
         assert_eq!(browser.script(&shown), four, "{width} pixels");
         assert_eq!(browser.script(&rows), expected, "{width} pixels");
         assert_eq!(browser.script(&fit), true, "{width} pixels");
