@@ -68,12 +68,18 @@ fn detection_is_measured_from_crashes_and_accuracy_until_the_first_crash() {
         assert!(!times(&crashes, "detection_time").is_empty(), "{name}");
         let entries = crashes.plan.timeline.iter().filter(|entry| matches!(entry.kind, Fault::Crash { .. }));
         let first_crash = entries.filter_map(|entry| entry.at).min().unwrap();
+        // A detector with fixed deadlines cannot be wrong before the first one.
+        let start_up = match name {
+            "active" | "passive" | "hybrid" => 250_000_000,
+            "estimated" => 240_000_000,
+            _ => 0,
+        };
         let (part, whole) = share(&crashes, "query_accuracy").unwrap();
-        assert!(part <= whole && whole == 20 * u128::from(first_crash.0), "{name}: {part} of {whole}");
+        assert!(part <= whole && whole == 20 * (u128::from(first_crash.0) - start_up), "{name}: {part} of {whole}");
         let without_crashes = run(&load_scenario(&format!("mistakes-{name}")), 1);
         assert!(times(&without_crashes, "detection_time").is_empty(), "{name}");
         let (part, whole) = share(&without_crashes, "query_accuracy").unwrap();
-        assert!(part <= whole && whole == 20 * 30_000_000_000, "{name}: {part} of {whole}");
+        assert!(part <= whole && whole == 20 * (30_000_000_000 - start_up), "{name}: {part} of {whole}");
     }
 }
 

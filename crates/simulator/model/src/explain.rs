@@ -7,6 +7,7 @@ use std::fmt::Debug;
 
 use serde::{Deserialize, Serialize};
 
+use crate::evidence::without_some;
 use crate::process::Process;
 use crate::property::{ClusterView, EventContext, Evidence, Violation, WorldEvent};
 use seedstorm_base::ids::NodeId;
@@ -49,7 +50,7 @@ impl<'a, P: Process> RunRecord<'a, P> {
     /// it to find the facts that the violation is about.
     #[must_use]
     pub fn evidence_is(&self, name: &str, value: &dyn Debug) -> bool {
-        self.evidence(name).is_some_and(|known| known == format!("{value:?}"))
+        self.evidence(name).is_some_and(|known| without_some(known) == without_some(&format!("{value:?}")))
     }
 }
 
