@@ -12,7 +12,7 @@ use super::run::save_picture;
 const SCENARIO: &str = r#"{ "seedstorm": 1, "about": "replicas on a network that loses messages", "protocol": "raft", "nodes": 3,
   "workload": { "kind": "kv", "clients": 2, "ops": 30, "keys": 2 }, "run_for": "3s", "settle": "1s" }"#;
 
-/// Opens the page of a sweep over loss and nodes, with these further options.
+/// Opens the page of a sweep over loss and nodes, with these additional options.
 fn open_sweep(browser: &Browser, options: &[&str]) -> TempDir {
     let folder = TempDir::new().unwrap();
     std::fs::write(folder.path().join("lossy.json"), SCENARIO).unwrap();
