@@ -23,6 +23,9 @@ fn a_long_partition_reaches_a_timeout_unless_it_is_turned_off() {
     assert_has(&expect(&lab, 1, "run compose.yaml --seed 3").unwrapped(), &["long-partition"]);
     lab.write("compose.yaml", &format!("{compose}\nx-seedstorm: {{long_partitions: false}}"));
     assert_has(&expect(&lab, 0, "gate compose.yaml --from 3 --seeds 2").unwrapped(), &["; the longest fault ("]);
+    let during_faults = compose.replace("finally", "repeat");
+    lab.write("compose.yaml", &format!("{during_faults}\nx-seedstorm: {{long_partitions: true}}"));
+    assert_has(&expect(&lab, 0, "run compose.yaml --seed 3").unwrapped(), &["long_partitions: has no effect"]);
     lab.write("compose.yaml", &format!("{compose}\nx-seedstorm: {{long_partitions: true, boot: {{lasts: 2s}}}}"));
     expect(&lab, 1, "run compose.yaml --seed 3");
     expect(&lab, 0, "run compose.yaml --seed 3 --faults none");

@@ -151,8 +151,22 @@ fn each_setting_of_faults_has_an_effect_on_state_machines() {
 #[test]
 fn each_setting_of_workloads_has_an_effect_on_state_machines() {
     let mut trials = Trials::new();
-    for system in ["raft", "two_phase", "ring", "coordination", "heartbeat"] {
+    for system in ["raft", "paxos", "two_phase", "ring", "coordination", "heartbeat"] {
         trials.check_workload(system);
+    }
+    trials.finish();
+}
+
+#[test]
+fn settings_of_other_maelstrom_workloads_are_named() {
+    if !require("python3") {
+        return;
+    }
+    let mut trials = Trials::new();
+    let mut scenario = trials.table["systems"]["maelstrom"].clone();
+    scenario["params"]["command"] = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/maelstrom/echo.py").into();
+    for field in ["topology", "consistency_models", "key_count", "max_txn_length", "max_writes_per_key"] {
+        trials.check("maelstrom", &scenario, &format!("workload.{field}"));
     }
     trials.finish();
 }

@@ -38,22 +38,42 @@ fn targets(application: &Application) -> Vec<NodeId> {
     servers.filter(|server| is_exposed(server, FaultKind::Partition.name())).map(|server| server.node).collect()
 }
 
-/// Turns `long_partitions` on if the level of a scenario has them, and otherwise removes it. The faults of the level
-/// must not have been added yet.
+/// Why a scenario cannot have the partition.
+fn obstacle(application: &Application, scenario: &Scenario) -> Option<&'static str> {
+    let settings = application.shared_settings();
+    if !scenario.faults.timeline.is_empty() {
+        Some("the scenario has a timeline; add the partition to it")
+    } else if settings.quiet_after.is_some() || settings.measure.is_some() {
+        Some("the faults end with a test or a measurement")
+    } else if targets(application).is_empty() {
+        Some("it needs two services that can be partitioned, no clients, and tests that all run after the faults")
+    } else {
+        None
+    }
+}
+
+/// Says so if a scenario asks for long partitions, and cannot have them.
+#[must_use]
+pub fn doubt(application: &Application, scenario: &Scenario) -> Option<String> {
+    let why =
+        obstacle(application, scenario).filter(|_| application.shared_settings().long_partitions == Some(true))?;
+    Some(format!("params.long_partitions: has no effect: {why}"))
+}
+
+/// Turns `long_partitions` on if the level of a scenario has them. The level "none" turns them off. The faults of the
+/// level must not have been added yet.
 pub(crate) fn complete(
     application: &Application,
     scenario: &mut Scenario,
     states_length: bool,
 ) -> Result<(), ScenarioError> {
-    let states_faults = !scenario.faults.timeline.is_empty() || scenario.faults.includes(FaultKind::Partition);
+    let is_free = !states_length && !scenario.faults.includes(FaultKind::Partition);
+    let is_possible = obstacle(application, scenario).is_none();
     stored::edit(&mut scenario.params, |settings| {
-        let applies = matches!(settings.fault_level, Some(FaultLevel::Default | FaultLevel::Harsh))
-            && settings.long_partitions.unwrap_or(!states_length)
-            && settings.quiet_after.is_none()
-            && settings.measure.is_none()
-            && !states_faults
-            && !targets(application).is_empty();
-        settings.long_partitions = applies.then_some(true);
+        let has_level = matches!(settings.fault_level, Some(FaultLevel::Default | FaultLevel::Harsh));
+        let by_default = has_level && is_free && is_possible && settings.quiet_after.is_none();
+        let is_on = settings.fault_level != Some(FaultLevel::None) && settings.long_partitions.unwrap_or(by_default);
+        settings.long_partitions = is_on.then_some(true);
     })
 }
 
@@ -65,9 +85,13 @@ pub fn narrow(scenario: &mut Scenario, seed: Seed) -> Result<bool, ScenarioError
     if stored::read(&scenario.params)?.long_partitions != Some(true) {
         return Ok(false);
     }
+    let application = Application::of(scenario)?;
+    if obstacle(&application, scenario).is_some() {
+        return Ok(false);
+    }
     stored::edit(&mut scenario.params, |settings| settings.long_partitions = None)?;
-    let targets = targets(&Application::of(scenario)?);
-    if seed.0 % EVERY == FIRST_SEED && !targets.is_empty() && scenario.faults.timeline.is_empty() {
+    if seed.0 % EVERY == FIRST_SEED {
+        let targets = targets(&application);
         let [least, most] = SECONDS;
         let lasts = Span::secs(least + RngKey::new(seed).fold_in_str(ID).stream().below(most - least + 1));
         scenario.faults.timeline.push(FaultEntry {
@@ -128,5 +152,12 @@ mod tests {
         assert_eq!(partitions(json!({ "fault_level": "default" }), "repeat"), []);
         assert_eq!(partitions(json!({ "fault_level": "mild" }), "finally"), []);
         assert_eq!(partitions(json!({ "fault_level": "default", "long_partitions": false }), "finally"), []);
+    }
+
+    #[test]
+    fn a_stated_one_applies_at_every_level_but_none() {
+        assert_eq!(partitions(json!({ "fault_level": "mild", "long_partitions": true }), "finally").len(), 2);
+        assert_eq!(partitions(json!({ "fault_level": "none", "long_partitions": true }), "finally"), []);
+        assert_eq!(partitions(json!({ "fault_level": "default", "long_partitions": true }), "repeat"), []);
     }
 }

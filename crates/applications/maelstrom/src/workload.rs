@@ -102,6 +102,18 @@ impl<P: Process<Op = Op, Reply = Reply>> Workload<P> for Requests {
         Some(self.draw(id, rank, rng))
     }
 
+    fn why_unused(&self, field: &str) -> Option<&'static str> {
+        let name = self.load.name;
+        let has_transactions = matches!(name, Name::TxnListAppend | Name::TxnRwRegister);
+        let is_used = match field {
+            "topology" => name == Name::Broadcast,
+            "consistency_models" | "max_txn_length" => has_transactions,
+            "key_count" | "max_writes_per_key" => has_transactions || matches!(name, Name::LinKv | Name::Kafka),
+            _ => true,
+        };
+        (!is_used).then_some("this workload does not use it")
+    }
+
     fn parse(text: &str) -> Result<Op, String> {
         let body =
             serde_json::from_str(text).ok().filter(|body: &Value| TYPES.iter().any(|kind| body["type"] == *kind));

@@ -91,6 +91,11 @@ impl<P: Process<Op = Op, Reply = Reply>> Workload<P> for Requests {
         op.carried().is_none()
     }
 
+    fn why_unused(&self, field: &str) -> Option<&'static str> {
+        let is_of_store = ["keys", "reads", "writes", "appends", "cas", "value_bytes"].contains(&field);
+        (is_of_store && !self.table.is_empty()).then_some("\"operations\" replaces the key-value workload")
+    }
+
     fn to_history_op(op: &Op, reply: Option<&Reply>) -> HistoryOp {
         history_op(op, reply)
     }

@@ -64,6 +64,12 @@ pub trait Workload<P: Process>: Sized {
     #[doc(hidden)]
     const HAS_OPERATIONS: bool = true;
 
+    /// Why a setting under `workload` has no effect beside the others, if it has none.
+    #[doc(hidden)]
+    fn why_unused(&self, _field: &str) -> Option<&'static str> {
+        None
+    }
+
     /// Whether the history also has the replies that refuse an operation.
     const KEEPS_REFUSALS: bool = false;
 

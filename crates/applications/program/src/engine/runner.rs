@@ -207,7 +207,8 @@ impl Runner for ProgramRunner {
     }
 
     fn doubts(&self, scenario: &Scenario) -> Vec<String> {
-        self.typed.doubts(scenario)
+        let of_application = self.application(scenario).and_then(|it| long_partition::doubt(&it, scenario));
+        self.typed.doubts(scenario).into_iter().chain(of_application).collect()
     }
 
     /// Within an event, programs make many system calls.

@@ -19,6 +19,7 @@ pub(super) struct Known<'a> {
     pub(super) has_operations: bool,
     /// Whether its nodes have files and sockets, as programs and services have.
     pub(super) has_machines: bool,
+    pub(super) why_unused_by_workload: &'a dyn Fn(&str) -> Option<&'static str>,
 }
 
 /// Each doubt, as the path of a field and what is wrong there.

@@ -183,6 +183,7 @@ impl<P: Protocol> ProtocolSetup<P> {
             clients_are_nodes: self.settings.info.clients_are_nodes,
             has_operations: P::Workload::HAS_OPERATIONS,
             has_machines: P::Node::HAS_SOCKETS,
+            why_unused_by_workload: &|field| self.load.why_unused(field),
         };
         self.settings.doubts(scenario, self.tolerated_losses(scenario), &known)
     }

@@ -35,7 +35,7 @@ fn why_unused_in_workload(
         _ if policy.clients == 0 && !known.clients_are_nodes && !scenario.workload.contains_key("clients") => {
             Some("there are no clients; add \"clients\": 2")
         }
-        _ => None,
+        _ => (known.why_unused_by_workload)(field),
     }
 }
 
