@@ -146,6 +146,7 @@ impl Clients {
         self.open.retain_mut(|(id, kind, server, conversation)| {
             let progress = conversation.as_mut().poll(&mut Context::from_waker(Waker::noop()));
             self.network.errors.take().into_iter().for_each(|(server, error)| records.error(server, kind, error));
+            self.network.redirected.take().into_iter().for_each(|server| records.excuse(server));
             let Poll::Ready(result) = progress else { return true };
             if result.is_ok() && !self.answered.contains(kind) {
                 self.answered.push(*kind);

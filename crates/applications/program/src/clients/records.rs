@@ -12,6 +12,8 @@ pub(crate) struct Record {
     pub(crate) requests: u64,
     /// The number of successful answers.
     pub(crate) served: u64,
+    /// The number of requests that it has redirected to a server at which they have failed.
+    pub(crate) excused: u64,
     /// The last error with which it answered.
     pub(crate) error: Option<String>,
 }
@@ -43,6 +45,11 @@ impl Records {
         if let (Reply::Answer(_), Some(record)) = (reply, server.and_then(|server| self.by_server.get_mut(server))) {
             (record.served, record.error) = (record.served + 1, None);
         }
+    }
+
+    /// A request has failed behind a redirect, which says nothing against the server that has redirected it.
+    pub(crate) fn excuse(&mut self, server: NodeId) {
+        self.by_server.entry(server).and_modify(|record| record.excused += 1);
     }
 
     pub(crate) fn error(&mut self, server: NodeId, operation: &'static str, error: String) {

@@ -61,6 +61,7 @@ impl AllServersServe {
     fn idle(&self, how: Idle) -> impl Iterator<Item = (NodeId, &Server)> {
         let last_answer = self.servers.values().filter_map(|server| server.last_served).max();
         let is_idle = move |server: &Server| match (how, server.first_served, server.restart) {
+            _ if server.record.excused > 0 && server.first_served.is_none() => false,
             (Idle::Always, None, _) => last_answer.is_some() && server.record.requests >= ENOUGH_REQUESTS,
             (Idle::SinceRestart, Some(_), Some((at, requests))) => {
                 last_answer > Some(at) && requests >= ENOUGH_REQUESTS
@@ -123,6 +124,7 @@ impl Property<Node> for AllServersServe {
             let (server, requests) = (self.servers.entry(node).or_default(), record.requests - before[0]);
             server.record.host.clone_from(&record.host);
             server.record.requests += requests;
+            server.record.excused = server.record.excused.max(record.excused);
             if record.error.is_some() {
                 server.record.error.clone_from(&record.error);
             }

@@ -58,6 +58,10 @@ impl Workload<Paxos> for PaxosWorkload {
         Outcome::Ok
     }
 
+    fn why_unused(&self, field: &str) -> Option<&'static str> {
+        ["backoff", "backoff_max", "jitter"].contains(&field).then_some("a proposer never answers that it is busy")
+    }
+
     fn to_history_op(_ask: &Ask, chosen: Option<&Value>) -> HistoryOp {
         let chosen = chosen.map_or(history::Value::Nil, |value| format!("{value:?}").as_str().into());
         HistoryOp::new("propose", chosen)

@@ -35,12 +35,14 @@ pub(super) struct Network {
     idle: RefCell<Vec<(Port, i32)>>,
     /// Errors with which servers have answered.
     pub(super) errors: RefCell<Vec<(NodeId, String)>>,
+    /// The servers whose requests have failed at another server, to which they had redirected them.
+    pub(super) redirected: RefCell<Vec<NodeId>>,
 }
 
 impl Network {
     pub(super) fn new(sockets: Sockets, hosts: Hosts, secrets: Secrets) -> Self {
-        let (opened, idle, errors) = Default::default();
-        Self { me: sockets.me(), sockets: sockets.into(), hosts, secrets, opened, idle, errors }
+        let (opened, idle, errors, redirected) = Default::default();
+        Self { me: sockets.me(), sockets: sockets.into(), hosts, secrets, opened, idle, errors, redirected }
     }
 
     /// The machine that a server means by a name or an address. By `localhost`, or by no name, it means its own.
@@ -203,8 +205,9 @@ impl Line {
         if self.redirects.is_empty() {
             return self.network.note_error(self.asked, error);
         }
-        self.network
-            .note_error(self.asked, &format!("{} (after a redirect to {})", error.trim(), self.name_of(self.to)));
+        let error = format!("{} (after a redirect to {})", error.trim(), self.name_of(self.to));
+        self.network.note_error(self.asked, &error);
+        self.network.redirected.borrow_mut().push(self.asked);
     }
 
     /// What an error of the connection means for its operation.
