@@ -1,9 +1,10 @@
 //! Finds the value in the answer to a read. Many stores wrap it, as in `{"value": "c0#1"}` or `value: c0#1`.
 //!
-//! A damaged value must still reach the checker. So the field `value` counts whatever it holds, and a text without any
-//! written value counts as a whole.
+//! A damaged value must still reach the checker. So the field `value` counts whatever it holds, and a text with a part
+//! of a written value counts as a whole. A lost value must reach it too, so clients remember what surrounds a value.
+//! An answer that has only those surroundings says that the key has no value.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
@@ -18,7 +19,12 @@ pub(super) struct Unclear;
 /// How stores say with the status 200 that a key has no value, in lower case and without separators.
 const MISSING: [&str; 5] = ["notfound", "nosuchkey", "notexist", "nokey", "notset"];
 /// The same as a whole answer, in lower case.
-const NOTHING: [&str; 6] = ["", "nil", "(nil)", "<nil>", "none", "undefined"];
+const NOTHING: [&str; 8] = ["", "nil", "(nil)", "<nil>", "no value", "none", "null", "undefined"];
+/// Parts of the names of fields that may say why a request was not served, as in `{"data": null, "code": 503}`.
+const OUTCOMES: [&str; 9] = ["code", "detail", "err", "leader", "message", "msg", "reason", "state", "status"];
+
+/// Matches a part of a value of the workload.
+static FRAGMENT: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"c\d+#").expect("it is valid"));
 
 /// Matches a wrapper without a value, in lower case: `value:`, `{'value': none}` or `<value></value>`.
 static EMPTY_WRAPPER: LazyLock<Regex> = LazyLock::new(|| {
@@ -31,13 +37,22 @@ pub(super) struct Values {
     scripted: Vec<String>,
     /// Whether an answer has been a bare value. Text around a value is then damage, and no wrapper.
     are_bare: Cell<bool>,
+    /// The [signatures](Field::signature) of the other fields of JSON answers with a value. `None` before the first.
+    wrapper_fields: RefCell<Option<BTreeSet<String>>>,
+    /// The words of text answers with a value.
+    wrapper_words: RefCell<BTreeSet<String>>,
 }
 
 impl Values {
     pub(super) fn new(mut scripted: Vec<String>) -> Self {
         scripted.retain(|value| !value.is_empty());
         scripted.sort_by_key(|value| std::cmp::Reverse(value.len()));
-        Self { scripted, are_bare: Cell::new(false) }
+        Self {
+            scripted,
+            are_bare: Cell::new(false),
+            wrapper_fields: RefCell::default(),
+            wrapper_words: RefCell::default(),
+        }
     }
 
     /// The value of this key according to an answer; `None` if it has none.
@@ -47,9 +62,56 @@ impl Values {
             return Ok(Some(answer.to_owned()));
         }
         match serde_json::from_str(answer) {
-            Ok(json @ (Json::Object(_) | Json::Array(_) | Json::String(_) | Json::Null)) => self.in_json(&json, key),
-            _ => Ok(self.in_text(answer)),
+            Ok(json @ (Json::Object(_) | Json::Array(_) | Json::String(_) | Json::Null)) => {
+                self.in_document(&json, key)
+            }
+            _ => self.in_text(answer),
         }
+    }
+
+    fn in_document(&self, json: &Json, key: &str) -> Result<Option<String>, Unclear> {
+        let (result, fields) = (self.in_json(json, key), Field::all_in(json, "", key));
+        match &result {
+            Ok(Some(value)) if self.is_written(value) => {
+                let others = fields.iter().filter(|field| !self.is_in(field)).map(Field::signature);
+                self.wrapper_fields.borrow_mut().get_or_insert_default().extend(others);
+            }
+            Err(Unclear) if !has_error(&parts(json)) && self.is_empty_wrapper(&fields, key) => return Ok(None),
+            _ => {}
+        }
+        result
+    }
+
+    /// Whether these fields are those of an answer with a value, except that the value is null, empty or absent.
+    fn is_empty_wrapper(&self, fields: &[Field<'_>], key: &str) -> bool {
+        if fields.iter().any(|field| self.is_in(field)) {
+            return false;
+        }
+        if let Some(known) = &*self.wrapper_fields.borrow() {
+            return fields.iter().all(|it| known.contains(&it.signature()) || it.is_empty() && !it.is_outcome());
+        }
+        let (outcomes, others): (Vec<_>, Vec<_>) = fields.iter().partition(|field| field.is_outcome());
+        let is_served = outcomes.iter().all(|field| is_silent(field.content, key) && !field.path.contains("leader"));
+        let nulls: Vec<&str> = others.iter().filter(|it| it.content.is_null()).map(|it| it.path.as_str()).collect();
+        // A string or a list may be the value in an unknown encoding, as in `{"hex": "63302331", "ttl": null}`.
+        let may_be_value =
+            |it: &&Field<'_>| it.path.contains("[]") || it.content.is_string() && !is_silent(it.content, key);
+        let has_null_value = nulls.iter().any(|path| ["/data", "/result"].contains(path))
+            || nulls.len() == 1 && !others.iter().any(may_be_value);
+        is_served && has_null_value
+    }
+
+    /// Whether a field has a written value, or a part of one.
+    fn is_in(&self, field: &Field<'_>) -> bool {
+        field.content.as_str().is_some_and(|text| self.has_fragment(text))
+    }
+
+    fn has_fragment(&self, text: &str) -> bool {
+        // A short value of a script, such as `a`, occurs in many wrappers.
+        let overlaps = |value: &String| value.starts_with(text) || value.len() > 3 && text.contains(value.as_str());
+        FRAGMENT.is_match(text)
+            || self.decoded(text).is_some()
+            || !text.is_empty() && self.scripted.iter().any(overlaps)
     }
 
     /// Whether a text consists of what clients have put and appended, such as `c0#3+c1#4`.
@@ -63,16 +125,32 @@ impl Values {
         rest.is_empty() && !text.is_empty()
     }
 
-    fn in_text(&self, text: &str) -> Option<String> {
+    fn in_text(&self, text: &str) -> Result<Option<String>, Unclear> {
         let words = text.split(|char: char| !char.is_alphanumeric() && !"#+._-".contains(char));
         let written: Vec<&str> = words.filter(|word| self.is_written(word)).collect();
         let is_printable = text.chars().all(|char| char.is_ascii_graphic() || char.is_ascii_whitespace());
         let lower = text.trim().to_lowercase();
+        let words = || lower.split(|char: char| !char.is_alphabetic()).filter(|word| !word.is_empty());
+        let is_binary =
+            text.contains(|it: char| it == char::REPLACEMENT_CHARACTER || it.is_control() && !it.is_whitespace());
         match written[..] {
-            [value] if is_printable && !self.are_bare.get() => Some(value.to_owned()),
-            [] if NOTHING.contains(&lower.as_str()) || says_missing(text) => None,
-            [] if is_printable && EMPTY_WRAPPER.is_match(&lower) && self.decoded(text).is_none() => None,
-            _ => Some(self.decoded(text).unwrap_or_else(|| text.to_owned())),
+            [value] if is_printable && !self.are_bare.get() => {
+                // The dot in `The value is c0#1.` may end the sentence or pad the value.
+                if lower.ends_with(value) && value.strip_suffix('.').is_some_and(|rest| !rest.ends_with('.')) {
+                    return Err(Unclear);
+                }
+                self.wrapper_words.borrow_mut().extend(words().map(str::to_owned));
+                Ok(Some(value.to_owned()))
+            }
+            [] if NOTHING.contains(&lower.as_str()) || says_missing(text) => Ok(None),
+            [] if is_printable && EMPTY_WRAPPER.is_match(&lower) && self.decoded(text).is_none() => Ok(None),
+            [] if !is_binary && !self.are_bare.get() && !self.has_fragment(text) => {
+                let known = self.wrapper_words.borrow();
+                let is_wrapper = words().any(|word| known.contains(word))
+                    && words().all(|word| NOTHING.contains(&word) || known.contains(word) && !OUTCOMES.contains(&word));
+                if is_wrapper { Ok(None) } else { Err(Unclear) }
+            }
+            _ => Ok(Some(self.decoded(text).unwrap_or_else(|| text.to_owned()))),
         }
     }
 
@@ -92,15 +170,9 @@ impl Values {
             None => {}
         }
         let written: BTreeSet<String> = texts().filter_map(|text| self.decoded(text)).collect();
-        let is_silent = |(_, part): &(&str, &Json)| match part {
-            Json::String(text) => ["", key, "ok", "success"].iter().any(|it| text.eq_ignore_ascii_case(it)),
-            // Other numbers may be the code of an error, or the bytes of a value.
-            Json::Number(number) => ["0", "200", key].contains(&number.to_string().as_str()),
-            _ => true,
-        };
         match written.len() {
             1 => Ok(written.into_iter().next()),
-            0 if is_missing || parts.iter().all(is_silent) => Ok(None),
+            0 if is_missing || parts.iter().all(|(_, part)| is_silent(part, key)) => Ok(None),
             _ => Err(Unclear),
         }
     }
@@ -120,6 +192,50 @@ impl Values {
             return Some(text.to_owned());
         }
         String::from_utf8(BASE64_STANDARD.decode(text).ok()?).ok().filter(|text| self.is_written(text))
+    }
+}
+
+/// A part of a JSON document that has no parts of its own.
+struct Field<'a> {
+    /// The names that lead to it in lower case, such as `/kvs/[]/value`.
+    path: String,
+    content: &'a Json,
+}
+
+impl<'a> Field<'a> {
+    fn all_in(json: &'a Json, path: &str, key: &str) -> Vec<Self> {
+        let inner = |name: &str, part: &'a Json| {
+            let name = if name == key { "{key}".to_owned() } else { name.to_lowercase() };
+            Self::all_in(part, &format!("{path}/{name}"), key)
+        };
+        match json {
+            Json::Object(all) if !all.is_empty() => all.iter().flat_map(|(name, part)| inner(name, part)).collect(),
+            Json::Array(all) if !all.is_empty() => all.iter().flat_map(|part| inner("[]", part)).collect(),
+            _ => vec![Self { path: path.to_owned(), content: json }],
+        }
+    }
+
+    fn is_outcome(&self) -> bool {
+        OUTCOMES.iter().any(|name| self.path.contains(name))
+    }
+
+    fn is_empty(&self) -> bool {
+        matches!(self.content, Json::Null | Json::Bool(false) | Json::Array(_) | Json::Object(_)) || self.content == ""
+    }
+
+    /// Its path, and for an outcome also its content, because `"status": "electing"` is not `"status": "ok"`.
+    fn signature(&self) -> String {
+        if self.is_outcome() { format!("{}={}", self.path, self.content) } else { self.path.clone() }
+    }
+}
+
+/// Whether a part of an answer can be neither a value nor the report of an error.
+fn is_silent(part: &Json, key: &str) -> bool {
+    match part {
+        Json::String(text) => ["", key, "ok", "success"].iter().any(|it| text.eq_ignore_ascii_case(it)),
+        // Other numbers may be the code of an error, or the bytes of a value.
+        Json::Number(number) => ["0", "200", key].contains(&number.to_string().as_str()),
+        _ => true,
     }
 }
 
@@ -210,6 +326,10 @@ mod tests {
             "<value></value>",
             r#"{"value": null, "node": "db1"}"#,
             r#"{"3": ""}"#,
+            r#"{"result": null, "node": "server0"}"#,
+            r#"{"data": null, "version": 7}"#,
+            r#"{"current": null, "term": 7, "error": null}"#,
+            "no value",
             r#"{"key": "3", "found": false}"#,
             r#"{"error": "KEY_NOT_FOUND"}"#,
         ] {
@@ -224,6 +344,12 @@ mod tests {
             r#"{"success": false}"#,
             r#"{"message": "electing"}"#,
             r#"{"code": 503}"#,
+            r#"{"data": null, "code": 503}"#,
+            r#"{"result": null, "leader": "server1"}"#,
+            r#"{"leader": null, "term": 7}"#,
+            r#"{"hex": "63302331", "ttl": null}"#,
+            "try again",
+            "The value is c0#1.",
             r#"["c0#1", "c0#2"]"#,
             r#"{"value": [99, 48, 35, 49]}"#,
         ] {
@@ -233,13 +359,35 @@ mod tests {
     }
 
     #[test]
+    fn a_known_wrapper_without_its_value_has_none() {
+        for [full, empty, other] in [
+            [
+                r#"{"header": {"revision": "6"}, "kvs": [{"value": "YzAjMQ=="}]}"#,
+                r#"{"header": {"revision": "7"}}"#,
+                r#"{"header": {"revision": "7"}, "retry_in": 5}"#,
+            ],
+            [r#"{"v": "c0#1", "node": "a"}"#, r#"{"v": "", "node": "b"}"#, r#"{"v": "busy", "node": "b"}"#],
+            [r#"{"v": "c0#1", "status": "up"}"#, r#"{"v": null, "status": "up"}"#, r#"{"v": null, "status": "down"}"#],
+            ["{'key': '/0', 'value': 'c0#1', 'index': 1}", "{'key': '/0', 'value': None, 'index': 2}", "{'wait': 1}"],
+            ["value=c0#1 version=1", "value= version=2", "value=busy version=2"],
+            ["value=c0#1 version=1", "value=nil version=2", "503"],
+            ["OK c0#1", "OK", "NOT OK"],
+        ] {
+            let values = Values::new(Vec::new());
+            assert_eq!(values.read(empty, "3"), Err(Unclear), "{empty}");
+            assert_eq!(values.read(full, "3"), Ok(Some("c0#1".to_owned())), "{full}");
+            assert_eq!([values.read(empty, "3"), values.read(other, "3")], [Ok(None), Err(Unclear)], "{full}");
+        }
+    }
+
+    #[test]
     fn damage_reaches_the_checker() {
         for answer in ["c0#1\0\0", "c0#1\nc0#2", "c0#", "xc0#1"] {
             assert_eq!(read(answer), Ok(Some(answer.to_owned())));
         }
         assert_eq!(read(r#"{"value": "c0#1 x"}"#), Ok(Some("c0#1 x".to_owned())));
         let values = Values::new(Vec::new());
-        for answer in ["c0#1", "c0#1 x"] {
+        for answer in ["c0#1", "c0#1 x", "garbage"] {
             assert_eq!(values.read(answer, "3"), Ok(Some(answer.to_owned())));
         }
     }
