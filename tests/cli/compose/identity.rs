@@ -91,7 +91,7 @@ fn exits_differ_by_their_message_but_not_by_its_numbers_or_the_log() {
     };
     assert_eq!(count("echo $(date) the $part lacks entry $n; exit 1"), 2);
     assert_eq!(count("echo reading the $part; echo entry $n is lost; exit 1"), 1);
-    assert_eq!(count("echo reading the $part; sleep 1; exit 1"), 1);
+    assert_eq!(count("for i in 1 2; do echo reading the $part; sleep 1; done; exit 1"), 1);
 }
 
 #[test]
