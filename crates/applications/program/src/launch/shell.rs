@@ -51,13 +51,9 @@ fn place_of_script(command: &Command) -> Option<usize> {
 }
 
 /// Replaces each relative path that the script executes with the one that `find` returns, unless the machine has such a
-/// file by then, as it has after `tar x` or `make`.
-///
-/// A path stays if the script may mean a file of its machine: after a `cd`, or after it has used that name otherwise,
-/// as in `cp /opt/server .; ./server`.
+/// file by then, as it has after `cp`, `tar x` or `make`. Paths after a `cd` stay.
 fn with_absolute_programs(script: &str, mut find: impl FnMut(&str) -> Option<String>) -> String {
-    let (mut result, mut copied, mut expects_program, mut arguments) = (String::new(), 0, true, Vec::new());
-    let file_name = |path: &str| path.rsplit('/').next().unwrap_or_default().to_owned();
+    let (mut result, mut copied, mut expects_program) = (String::new(), 0, true);
     for token in TOKEN.captures_iter(script) {
         let Some(word) = token.name("word").filter(|word| word.as_str() != "{") else {
             expects_program = true;
@@ -65,13 +61,12 @@ fn with_absolute_programs(script: &str, mut find: impl FnMut(&str) -> Option<Str
         };
         let text = word.as_str().trim_matches(['\'', '"']);
         let is_option = text.starts_with(|first: char| first == '-' || first.is_ascii_digit()) || text.contains('=');
-        if !expects_program {
-            arguments.push(file_name(text));
-        } else if ["cd", "pushd"].contains(&text) {
+        if expects_program && ["cd", "pushd"].contains(&text) {
             break;
-        } else if !is_option && !PREFIXES.contains(&text) {
+        }
+        if expects_program && !is_option && !PREFIXES.contains(&text) {
             expects_program = false;
-            let is_meant = text.contains('/') && !text.starts_with('/') && !arguments.contains(&file_name(text));
+            let is_meant = text.contains('/') && !text.starts_with('/');
             let found = is_meant.then(|| find(text)).flatten();
             if let Some(path) = found.as_deref().and_then(|path| shlex::try_quote(path).ok()) {
                 let own = word.as_str();
@@ -97,6 +92,8 @@ mod tests {
         for script in [
             "DB",
             "exec DB 1 ./db",
+            "mkdir -p /var/lib/db && exec DB",
+            "cp /opt/db .; DB",
             "mkdir -p ./data && A=1 timeout 5 DB>log 2>&1 & wait",
             "if [ 0 = 0 ]; then exec DB; else { DB --join; }; fi",
             "id=$(DB --id)\nwhile :; do DB; done",
@@ -110,7 +107,7 @@ mod tests {
 
     #[test]
     fn files_of_the_machine_stay() {
-        for script in ["cd /opt && ./db", "cp /opt/db .; ./db", "echo 'a; ./db'", "db", "/opt/db", "./other", "'"] {
+        for script in ["cd /opt && ./db", "echo 'a; ./db'", "db", "/opt/db", "./other", "'"] {
             assert_eq!(replaced(script), script);
         }
     }
