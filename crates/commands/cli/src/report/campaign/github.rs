@@ -3,7 +3,7 @@
 use super::entries;
 use super::entry::{Entry, Kind, Subject};
 use super::text::{failed_runs, proven, scenario_name};
-use crate::report::terminal::plural;
+use crate::report::terminal::{plural, visible};
 use seedstorm_campaign::campaign::{CampaignVerdict, Results};
 
 /// GitHub shows no more errors of one step.
@@ -49,9 +49,15 @@ pub(crate) fn annotations_with(results: &Results, in_repository: &dyn Fn(&str) -
 
 /// Formats a workflow command. Special characters are escaped as GitHub requires.
 fn command(level: &str, file: &str, title: &str, text: &str) -> String {
-    let data = |text: &str| text.replace('%', "%25").replace('\r', "%0D").replace('\n', "%0A");
+    let data = |text: &str| visible_lines(text).replace('%', "%25").replace('\r', "%0D").replace('\n', "%0A");
     let property = |text: &str| data(text).replace(':', "%3A").replace(',', "%2C");
     format!("::{level} file={},title={}::{}\n", property(file), property(title), data(text))
+}
+
+/// Escapes control characters as the terminal does, except for line breaks and tabs.
+fn visible_lines(text: &str) -> String {
+    let shown = |char: &str| if "\n\r\t".contains(char) { char.to_owned() } else { visible(char).into_owned() };
+    text.split_inclusive(|_: char| true).map(shown).collect()
 }
 
 /// Formats the step summary in Markdown.
@@ -108,7 +114,7 @@ fn item(entry: &Entry<'_>) -> String {
 
 /// Escapes a text for one line of Markdown, which may be a cell of a table.
 fn escape(text: &str) -> String {
-    let mut escaped = String::new();
+    let (text, mut escaped) = (visible_lines(text), String::new());
     for (at, char) in text.char_indices() {
         match char {
             '<' => escaped += "&lt;",
@@ -132,7 +138,7 @@ fn code_block(text: &str) -> String {
     while text.contains(&fence) {
         fence.push('`');
     }
-    format!("\n  {fence}\n  {}\n  {fence}\n", text.replace(['\n', '\r'], "\n  "))
+    format!("\n  {fence}\n  {}\n  {fence}\n", visible_lines(text).replace(['\n', '\r'], "\n  "))
 }
 
 #[cfg(test)]
@@ -143,5 +149,13 @@ mod tests {
     fn special_characters_are_escaped() {
         let line = command("error", "a,b.json", "x: y", "100%\nmore");
         assert_eq!(line, "::error file=a%2Cb.json,title=x%3A y::100%25%0Amore\n");
+    }
+
+    #[test]
+    fn control_characters_are_shown() {
+        let text = "a\x1b\x07\x01";
+        assert_eq!(command("error", "f", "t", text), "::error file=f,title=t::a\\u{1b}\\u{7}\\u{1}\n");
+        assert!(code_block(text).contains(r"a\u{1b}\u{7}\u{1}"));
+        assert_eq!(escape(text), r"a\\u{1b}\\u{7}\\u{1}");
     }
 }
