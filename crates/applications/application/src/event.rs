@@ -116,6 +116,17 @@ pub struct Evaluation {
     pub details: String,
 }
 
+/// Why the clients of a store cannot test it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StoreProblem {
+    /// The field of the request that seems to be wrong, such as `put`.
+    pub field: &'static str,
+    /// What is wrong, in a phrase without details.
+    pub summary: &'static str,
+    /// The requests, and the answer of each server.
+    pub exchanges: Vec<String>,
+}
+
 /// Something that has happened on a machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
@@ -129,6 +140,8 @@ pub enum Event {
     UsesSdk,
     /// A program reports that the setup is complete.
     SetupComplete,
+    /// The clients of a store have read back a write, or else say what they have tried.
+    StoreTried(Result<(), StoreProblem>),
     /// A program asks for a period without faults.
     StopFaults(Span),
     /// A program pauses the faults (`true`), or lets them go on (`false`).

@@ -5,6 +5,7 @@
 //! in each run a [`lifecycle::Lifecycle`] starts the services and the tests.
 
 pub mod cache;
+pub mod cluster_faults;
 pub mod event;
 pub mod fault_times;
 pub mod large_suite;

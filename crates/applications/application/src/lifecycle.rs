@@ -23,6 +23,7 @@ mod selection;
 mod services;
 mod stepping;
 mod stopped;
+mod store;
 mod suite;
 mod test_clock;
 mod test_runs;
@@ -58,6 +59,7 @@ pub(crate) use selection::DEFAULT_TIMEOUT;
 pub use services::RECOVERY;
 use services::Services;
 use stepping::Stepped;
+use store::StoreStart;
 use test_clock::Activity;
 use test_runs::TestRuns;
 #[cfg(test)]
@@ -111,6 +113,7 @@ pub struct Lifecycle {
     faults: FaultControl,
     requests: Requests,
     stepped: Option<Stepped>,
+    store: Option<StoreStart>,
     measuring: Option<Box<Measuring>>,
     triggers: Option<Box<Triggers>>,
     last_test: LastTest,
@@ -138,6 +141,7 @@ impl Lifecycle {
             faults: FaultControl::new(application.shared_settings().quiet_after, plan.start()),
             requests: Requests::new(&application, plan),
             stepped: Stepped::of(&application),
+            store: StoreStart::of(&application),
             measuring: Measuring::of(&application, purpose),
             triggers: Triggers::of(&application, plan),
             last_test: LastTest::default(),
@@ -182,6 +186,7 @@ impl Lifecycle {
             Event::SetupComplete if self.is_orchestrated() && !self.tests.runs_on(node) => {
                 self.agenda.report.is_set_up = true;
             }
+            Event::StoreTried(result) => self.store.iter_mut().for_each(|store| store.on_result(now, result)),
             Event::SuiteReady(id) => self.on_suite_ready(*id),
             Event::TestProgress(progress) => {
                 self.show_progress_to_triggers(node, progress);
@@ -400,14 +405,15 @@ impl Lifecycle {
     fn work_on_stage(&mut self) -> Option<Stage> {
         let now = self.agenda.now;
         match self.stage {
-            Stage::Starting => self.is_set_up().then_some(Stage::First),
+            Stage::Starting => (self.is_set_up() && self.asks_store(StoreStart::may_set_up)).then_some(Stage::First),
             Stage::First => {
                 self.agenda.report.tests_begin.get_or_insert(now);
                 let have_run = self.tests.run_first(false, &self.services, &mut self.agenda);
                 // Services may have waited for these tests.
                 let needs_grace = !self.agenda.report.is_set_up;
                 let are_ready = have_run && self.services.are_ready(needs_grace, &mut self.agenda);
-                (are_ready && !self.services.release_next(&mut self.agenda)).then_some(Stage::Booted)
+                let have_started = are_ready && !self.services.release_next(&mut self.agenda);
+                (have_started && self.asks_store(StoreStart::is_ready)).then_some(Stage::Booted)
             }
             Stage::Booted => {
                 self.agenda.report.ready.get_or_insert(now);
@@ -433,6 +439,11 @@ impl Lifecycle {
         }
     }
 
+    /// Whether the start of a replicated store has got far enough, if the application is one.
+    fn asks_store(&mut self, question: fn(&mut StoreStart, &mut Ports, &mut Agenda) -> bool) -> bool {
+        self.store.as_mut().is_none_or(|store| question(store, &mut self.services.ports, &mut self.agenda))
+    }
+
     fn is_set_up(&mut self) -> bool {
         let is_reported = self.application.waits_for_setup && self.agenda.report.is_set_up;
         if !self.services.are_ready(!is_reported, &mut self.agenda) {
@@ -450,6 +461,9 @@ impl Lifecycle {
             if servers.all(|server| server.healthcheck.is_some() || listeners.contains(&server.node)) {
                 return true;
             }
+        }
+        if self.store.is_some() {
+            return true;
         }
         let has_clients = self.application.services.iter().any(|service| service.role == Role::Clients);
         let is_checked = self.application.has_tests() || has_clients || self.reports.has_assertions();

@@ -64,7 +64,8 @@ fn kinds_of(level: FaultLevel, scale: Scale) -> Value {
     let delay =
         |most: Span| json!({ "every": often, "lasts": long, "by": lasting(most), "shapes": ["isolate", "link"] });
     let mut kinds = match level {
-        FaultLevel::None => json!({}),
+        // Each seed gets other faults of that level.
+        FaultLevel::None | FaultLevel::Cluster => json!({}),
         FaultLevel::Timing => json!({ "jitter": {} }),
         FaultLevel::Mild => {
             json!({ "delay": delay(Span::ms(50)), "pause": { "every": often, "lasts": lasting(Span::ms(200)) } })
@@ -122,7 +123,7 @@ pub fn is_exposed(service: &Service, kind: &str) -> bool {
 }
 
 /// Gives a target to the kinds that have none. Those that would find no node are removed.
-fn aim(kinds: &mut Map<String, Value>, application: &Application) {
+pub(crate) fn aim(kinds: &mut Map<String, Value>, application: &Application) {
     kinds.retain(|kind, spec| {
         let is_kind = FaultKind::ALL.iter().any(|known| known.name() == kind) && kind != "start";
         if !is_kind || spec.get("who").is_some() {

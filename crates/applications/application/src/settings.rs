@@ -13,6 +13,7 @@ mod measure;
 mod network;
 mod origin;
 mod parts;
+mod requests;
 mod service;
 
 use std::collections::BTreeMap;
@@ -36,6 +37,7 @@ pub use origin::{AfterTrial, ComposeOrigin, FromHost, Secret, SecretSource, Suit
 #[cfg(feature = "schema")]
 use parts::FileText;
 pub use parts::{Parts, joined, texts};
+pub use requests::{RequestKind, StoreRequests, command_words};
 pub use service::{
     BindMount, Dependency, Driver, FaultLevel, RestartPolicy, SharedVolume, TEMPLATES, Test, VolumesFrom, When,
 };
@@ -76,15 +78,15 @@ pub struct Settings {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub names: Vec<String>,
     /// The protocol that clients use to send requests: "redis", "etcd", "zookeeper", "nats", "postgres", "mariadb",
-    /// `{"sentinel": {"replicas": 1}}`, `{"http": {"get": "GET /kv/{key}", …}}`, or `{"program": "COMMAND"}` for a
-    /// client that you write yourself.
+    /// `{"sentinel": {"replicas": 1}}`, `{"http": {"get": "GET /kv/{key}", …}}`, `{"requests": {…}}` for a
+    /// client that learns the answers of your store, or `{"program": "COMMAND"}` for a client that you write yourself.
     pub client: ClientKind,
     /// The database user (`user`) and the SQL statements (`setup`, `get`, `put`, `append` and `cas`) of the `postgres`
     /// and `mariadb` clients. By default, they create a key-value table and use that.
     #[serde(skip_serializing_if = "Sql::is_default")]
     pub sql: Sql,
     /// The TCP port of the servers that clients connect to, such as 6379. It is required for all clients except
-    /// `{"program": …}`.
+    /// `{"program": …}`. Under `params_of`, each server can have a port of its own.
     pub port: u16,
     /// Whether the `zookeeper` and `nats` clients perform a `get` as a plain read, which can expose stale reads. By
     /// default, they also write the value back, on the condition that its version has not changed.
@@ -166,9 +168,13 @@ pub struct Settings {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub servers: Option<Servers>,
     /// The groups that this group waits for before it starts, as a map from group name to condition: "started",
-    /// "healthy" (its health check has passed) or "completed" (it has exited with code 0).
+    /// "listening" (it has opened a port), "healthy" (its health check has passed) or "completed" (it has exited with
+    /// code 0).
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub depends_on: BTreeMap<String, Dependency>,
+    /// How long the first start of the program waits after the conditions under `depends_on` are met.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub start_delay: Option<Span>,
     /// A command that exits with code 0 when the program is ready, such as `{"command": "pg_isready"}`, optionally with
     /// the durations `interval`, `timeout` and `within`. Faults begin when all programs are ready.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -469,6 +475,7 @@ impl Default for Settings {
             bugs: BTreeMap::new(),
             servers: None,
             depends_on: BTreeMap::new(),
+            start_delay: None,
             healthcheck: None,
             compose_healthcheck: None,
             wait_for_ports: None,

@@ -113,7 +113,9 @@ pub fn complete(
         long_partition::complete(&application, scenario, true)?;
     }
     let mut level = None;
-    stored::edit(&mut scenario.params, |settings| level = settings.fault_level.take())?;
+    stored::edit(&mut scenario.params, |settings| {
+        level = settings.fault_level.take_if(|level| *level != FaultLevel::Cluster)
+    })?;
     scenario.faults = presets::completed(&scenario.faults, level, scale, on_loopback, &application)?;
     timing::complete(&mut scenario.faults, profile);
     Ok(true)

@@ -18,7 +18,7 @@ pub const SCENARIO_KEYS: &[&str] = &[
 /// The settings of a project that become `params` of the scenario.
 #[rustfmt::skip]
 pub const PROJECT_KEYS: &[&str] = &[
-    "client", "cpu", "fault_level", "image_sources", "long_partitions", "plain_reads", "port", "quiet_after", "servers",
+    "client", "cpu", "fault_level", "image_sources", "long_partitions", "plain_reads", "quiet_after", "servers",
     "shortcuts", "sql", "start_date", "wait_for_setup",
 ];
 
@@ -27,7 +27,7 @@ pub const PROJECT_KEYS: &[&str] = &[
 pub const COMMON_KEYS: &[&str] = &[
     "compute_limit", "exempt", "facts", "files", "limits", "logs", "path", "processors", "read_only", "status",
     "strace", "strict", "system_calls", "timer_slack", "test_timeout", "may_spin", "reading_limit", "work_limit",
-    "wait_for_ports", "fail_on_exit",
+    "wait_for_ports", "fail_on_exit", "port",
 ];
 
 /// The settings that the translation itself reads, for a project and for a service.

@@ -160,6 +160,7 @@ fn actual(project: &Project, it: &Service) -> Value {
             Condition::Started => "service_started",
             Condition::Healthy => "service_healthy",
             Condition::Completed => "service_completed_successfully",
+            Condition::Listening => unreachable!("Compose has no such condition"),
         };
         (name, json!([condition, dependency.is_required]))
     });

@@ -7,6 +7,7 @@ use seedstorm_model::workload::NoParams;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use crate::promise::Promise;
 use crate::template::Template;
 
 /// The settings under `workload`.
@@ -30,6 +31,10 @@ pub struct Params {
     /// The minimum size of written values in bytes, up to 1 MiB. Shorter values are padded.
     #[serde(skip_serializing_if = "Option::is_none", deserialize_with = "kv::value_bytes")]
     pub value_bytes: Option<u32>,
+    /// What a replicated store promises: "linearizable", or "durable", which allows stale reads. With either, some
+    /// keys are written only once, and clients read them after the faults. With "durable", all keys are.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub promise: Option<Promise>,
     /// Settings for operator requests. This protocol has no such requests, so leave it empty.
     pub operator: NoParams,
     /// Your own operations, by name, which replace `get`, `put`, `append` and `cas`. An example is
@@ -79,6 +84,7 @@ impl Default for Params {
             appends,
             cas,
             value_bytes,
+            promise: None,
             operator,
             operations,
             model,

@@ -12,7 +12,7 @@ use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_kv::kv::{Op, Reply, check};
 use seedstorm_model::process::{ClusterLayout, Process};
-use seedstorm_model::property::{Evaluation, Property, Report};
+use seedstorm_model::property::{Evaluation, Evidence, Property, Report};
 use seedstorm_model::protocol::ParamError;
 
 use crate::call::{Call, history_op};
@@ -31,6 +31,8 @@ pub struct Judgement {
     /// replaces [`Linearizable`], because it may allow more.
     has_register_model: bool,
     checker: Option<Checker>,
+    /// Whether a read returns a value if any server has it. [`Durable`] then replaces [`Linearizable`].
+    reads_any_server: bool,
 }
 
 /// The configuration of a protocol whose clients have [`Requests`](crate::Requests).
@@ -76,13 +78,19 @@ impl Judgement {
         let has_register_model = HistoryModel::all().any(|(name, functions)| {
             Some(name) == params.model.as_deref() && functions.contains(&"read") && functions.contains(&"write")
         });
-        Ok(Self { has_own_operations, lacks_clients: false, model, has_register_model, checker })
+        Ok(Self { has_own_operations, model, has_register_model, checker, ..Self::default() })
     }
 
     /// For a scenario without any node for clients, which has no history to check.
     #[must_use]
     pub fn without_clients() -> Self {
         Self { lacks_clients: true, ..Self::default() }
+    }
+
+    /// For clients whose reads return a value if any server has it.
+    #[must_use]
+    pub fn with_reads_of_any_server(self) -> Self {
+        Self { reads_any_server: true, ..self }
     }
 
     /// Whether the scenario has a table of operations.
@@ -230,8 +238,9 @@ impl<P: Process<Op = Op, Reply = Reply, Config: Judged>> Property<P> for Lineari
     const ABOUT: &'static str = <check::Linearizable as Property<P>>::ABOUT;
 
     fn applies(config: &P::Config) -> bool {
-        let Judgement { has_own_operations, lacks_clients, has_register_model, .. } = *config.judgement();
-        !has_own_operations && !lacks_clients && !has_register_model
+        let Judgement { has_own_operations, lacks_clients, has_register_model, reads_any_server, .. } =
+            *config.judgement();
+        !has_own_operations && !lacks_clients && !has_register_model && !reads_any_server
     }
 
     fn new(_: &P::Config, _: &ClusterLayout) -> Self {
@@ -243,5 +252,35 @@ impl<P: Process<Op = Op, Reply = Reply, Config: Judged>> Property<P> for Lineari
             return (now, Evaluation::Skip);
         }
         Property::<P>::on_history(&mut check::Linearizable::default(), now, history)
+    }
+}
+
+/// No acknowledged write is lost. Each key is written once, and later read from all servers, so this is what
+/// [`check::Linearizable`] finds in such a history.
+#[derive(Clone, Debug)]
+pub struct Durable;
+
+impl<P: Process<Op = Op, Reply = Reply, Config: Judged>> Property<P> for Durable {
+    const NAME: &'static str = "durable";
+    const ABOUT: &'static str = "after the faults, some server has each write that was acknowledged";
+
+    fn applies(config: &P::Config) -> bool {
+        config.judgement().reads_any_server
+    }
+
+    fn new(_: &P::Config, _: &ClusterLayout) -> Self {
+        Self
+    }
+
+    fn on_history(&mut self, now: Time, history: &History<Op, Reply>) -> (Time, Evaluation) {
+        if !history.operations.iter().any(|operation| operation.op.is_read() && operation.reply.is_some()) {
+            return (now, Evaluation::Skip);
+        }
+        let (at, evaluation) = Property::<P>::on_history(&mut check::Linearizable::default(), now, history);
+        let Evaluation::Broken(found) = evaluation else { return (at, evaluation) };
+        let lost = format!("the acknowledged write of {} is on no node", found.get("key").unwrap_or_default());
+        let mut evidence = Evidence::new("an acknowledged write is lost").text("lost", lost);
+        evidence.values.extend(found.values.iter().cloned());
+        (at, evidence.into())
     }
 }

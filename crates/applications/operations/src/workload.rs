@@ -12,6 +12,7 @@ use seedstorm_model::workload::{Outcome, Step, Workload};
 
 use crate::call::{Call, history_op};
 use crate::params::{Definition, Params};
+use crate::promise::PromiseLoad;
 use crate::template::Draw;
 
 /// How long after the heal the final operations come.
@@ -27,6 +28,8 @@ const FINAL_NUMBERS: u64 = 1_000_000_000;
 #[derive(Clone, Debug)]
 pub struct Requests {
     store: Kv,
+    /// It takes the place of `store` if the scenario states a promise.
+    of_promise: Option<PromiseLoad>,
     table: Vec<(String, Definition)>,
     clients: u64,
     /// How many unique numbers an operation needs at most.
@@ -57,6 +60,7 @@ impl<P: Process<Op = Op, Reply = Reply>> Workload<P> for Requests {
         let table = params.operations.clone().into_iter().collect();
         Self {
             store: Kv::new(&params.of_store()),
+            of_promise: PromiseLoad::of(params),
             table,
             clients: params.clients.into(),
             uniques,
@@ -65,6 +69,9 @@ impl<P: Process<Op = Op, Reply = Reply>> Workload<P> for Requests {
     }
 
     fn op(&self, client: ClientId, n: u64, rng: &mut dyn RandomSource) -> Option<Op> {
+        if let Some(load) = &self.of_promise {
+            return Some(load.op(client, n, rng));
+        }
         if self.table.is_empty() {
             return Some(self.store.draw(client, n, rng));
         }
@@ -92,7 +99,10 @@ impl<P: Process<Op = Op, Reply = Reply>> Workload<P> for Requests {
     }
 
     fn why_unused(&self, field: &str) -> Option<&'static str> {
-        let is_of_store = ["keys", "reads", "writes", "appends", "cas", "value_bytes"].contains(&field);
+        if let Some(load) = &self.of_promise {
+            return load.why_unused(field);
+        }
+        let is_of_store = ["keys", "reads", "writes", "appends", "cas", "value_bytes", "promise"].contains(&field);
         (is_of_store && !self.table.is_empty()).then_some("\"operations\" replaces the key-value workload")
     }
 
@@ -108,7 +118,8 @@ impl<P: Process<Op = Op, Reply = Reply>> Workload<P> for Requests {
         })
     }
 
-    fn on_reply(&mut self, _: OpId, op: &Op, reply: Reply) -> Step<Op, Reply> {
+    fn on_reply(&mut self, id: OpId, op: &Op, reply: Reply) -> Step<Op, Reply> {
+        self.of_promise.iter_mut().for_each(|load| load.on_reply(id, op, &reply));
         self.has_recovered |= reply.outcome() == Outcome::Ok && Call::own(op).is_some_and(|call| call.is_final);
         Step::Judge(reply)
     }
@@ -118,10 +129,13 @@ impl<P: Process<Op = Op, Reply = Reply>> Workload<P> for Requests {
     }
 
     fn has_finale(&self) -> bool {
-        self.table.iter().any(|(_, definition)| definition.is_final)
+        self.of_promise.is_some() || self.table.iter().any(|(_, definition)| definition.is_final)
     }
 
     fn final_op(&mut self, client: ClientId, n: u64, since_heal: Span) -> Option<(Span, Op)> {
+        if let Some(load) = &mut self.of_promise {
+            return load.final_op(client, n);
+        }
         let finals: Vec<_> = self.table.iter().filter(|(_, definition)| definition.is_final).collect();
         let place = n.checked_rem(finals.len() as u64)?;
         let repeats = n > 0 && place == 0;

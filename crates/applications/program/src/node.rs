@@ -3,6 +3,7 @@
 pub(crate) mod boot_cache;
 pub(crate) mod client_programs;
 pub(crate) mod server;
+mod store_clients;
 pub(crate) mod talker;
 
 use std::cell::RefCell;
@@ -14,7 +15,7 @@ use seedstorm_application::secrets::Secrets;
 use seedstorm_application::settings::Settings;
 use seedstorm_application::spec::{self, Naming, SERVER_GROUP, StartUp};
 use seedstorm_base::ids::{NodeId, OpId};
-use seedstorm_base::rng::{RandomSource, content_hash};
+use seedstorm_base::rng::{RandomSource, RngKey, Seed, content_hash};
 use seedstorm_base::time::Span;
 use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
@@ -29,11 +30,12 @@ use seedstorm_model::process::os::{MessagePlace, Moves, Strike};
 use seedstorm_model::process::{ClusterLayout, DiskError, Io, MonotonicTime, Process, WriteId};
 use seedstorm_model::property::Evidence;
 use seedstorm_model::protocol::ParamError;
-use seedstorm_operations::{Judged, Judgement};
+use seedstorm_operations::{Judged, Judgement, Params};
 use seedstorm_supervisor::Machine;
 
+use crate::clients::client::store::Progress;
 use crate::clients::client::{ClientConfig, Clients};
-use crate::clients::records::{Record, Records};
+use crate::clients::records::Records;
 use crate::clients::script::Script;
 use crate::context::RunContext;
 use crate::facts::fact::NodeFact;
@@ -58,6 +60,7 @@ pub struct Config {
     pub(crate) cluster: Option<Rc<Cluster>>,
     pub(crate) judgement: Judgement,
     pub(crate) script: Script,
+    pub(crate) workload: Rc<Params>,
 }
 
 impl Config {
@@ -111,6 +114,8 @@ pub struct Node {
     pub(crate) volumes: Rc<RefCell<Volumes>>,
     has_changed_volume: bool,
     attempts: Attempts,
+    /// The clients of a store, which use the sockets or the machine of its role.
+    store: Option<store_clients::Shared>,
 }
 
 fn invalid(why: ParamError) -> ! {
@@ -157,11 +162,12 @@ impl Role {
             let machine = Talker::machine(program, &cluster.hosts, disk, io);
             return Self::ClientPrograms(Box::new(machine), ClientPrograms::default());
         }
-        let Settings { client, sql, port, plain_reads, .. } = Settings::clone(settings);
-        let servers = settings.server_nodes(layout).len();
+        let Settings { client, sql, plain_reads, .. } = Settings::clone(settings);
+        let with_port = |server| (server, cluster.application.service(server).settings.port);
+        let ports = settings.server_nodes(layout).into_iter().map(with_port).collect();
         let secrets = Secrets::of(settings);
         let (kind, sql) = (secrets.reveal_in(&client), secrets.reveal_in(&sql));
-        let config = Rc::new(ClientConfig { kind, sql, port, plain_reads, secrets, servers });
+        let config = Rc::new(ClientConfig { kind, sql, ports, plain_reads, secrets });
         let mut sockets = Sockets::new(node, layout.len());
         if cluster.is_client_on_localhost(node) {
             sockets.set_topology(cluster.hosts.topology());
@@ -199,6 +205,11 @@ impl Node {
 
     /// Lets a server's programs run, or the clients go on, and passes on what they have done.
     fn turn(&mut self, cause: Cause, io: &mut Io<'_, Self>) {
+        if let (Some(store), Cause::Orders(orders)) = (&self.store, &cause)
+            && orders.contains(&Order::Start)
+        {
+            store.borrow_mut().warm_up(RngKey::new(Seed(io.choose(u64::MAX))).stream());
+        }
         match &mut self.role {
             Role::Server(server) => {
                 server.turn(cause, (&mut self.alarm, &self.volumes), io);
@@ -235,13 +246,16 @@ impl Node {
     fn serve_client_programs(&mut self, io: &mut Io<'_, Self>) {
         let Role::ClientPrograms(machine, clients) = &mut self.role else { return };
         machine.update_sockets(self.volumes.borrow_mut().sockets.take_news(io.me()));
-        let wakes_at = machine.turn(io);
+        let progress = match &self.store {
+            Some(store) => store_clients::turn(store, machine, &mut self.records, io),
+            None => Progress { wakes_at: machine.turn(io), ..Progress::default() },
+        };
         self.volumes.borrow_mut().publish(io.me(), machine.publish_volumes());
-        let replies = clients.replies(machine);
-        for fact in machine.take_node_facts() {
+        let replies = if self.store.is_some() { progress.replies } else { clients.replies(machine) };
+        for fact in machine.take_node_facts().into_iter().chain(progress.event.map(NodeFact::Event)) {
             fact.report(io);
         }
-        self.alarm.end_turn(machine.sockets(), wakes_at, Timer::Next, io);
+        self.alarm.end_turn(machine.sockets(), progress.wakes_at, Timer::Next, io);
         pass_on(replies, &mut self.records, io);
     }
 
@@ -249,9 +263,14 @@ impl Node {
         let Role::Clients(clients) = &mut self.role else { return };
         clients.sockets().begin_turn(io.now().0, &io.conditions());
         clients.sockets().bound_ports = self.volumes.borrow_mut().sockets.take_news(io.me()).ports;
-        let replies = if io.conditions().paused.is_none() { clients.go_on(&mut self.records) } else { Vec::new() };
-        pass_on(replies, &mut self.records, io);
-        self.alarm.end_turn(&mut clients.sockets(), None, Timer::Next, io);
+        let progress = match &self.store {
+            _ if io.conditions().paused.is_some() => Progress::default(),
+            Some(store) => store.borrow_mut().go_on(io.now().0, &mut self.records),
+            None => Progress { replies: clients.go_on(&mut self.records), ..Progress::default() },
+        };
+        progress.event.into_iter().for_each(|event| NodeFact::Event(event).report(io));
+        pass_on(progress.replies, &mut self.records, io);
+        self.alarm.end_turn(&mut clients.sockets(), progress.wakes_at, Timer::Next, io);
     }
 }
 
@@ -277,13 +296,14 @@ impl Process for Node {
 
     fn boot(disk: &Files, io: &mut Io<'_, Self>) -> Self {
         let application = &io.config().cluster().application;
-        let role = match application.start_up {
+        let mut role = match application.start_up {
             _ if application.service(io.me()).role == spec::Role::Clients => Role::clients(disk, io),
             StartUp::Orchestrated => Role::Waiting,
             StartUp::WithMachine => Role::server(disk, &mut Volumes::default(), io),
         };
         let (alarm, records, orders, volumes, has_changed_volume, attempts) = Default::default();
-        let mut node = Self { role, alarm, records, orders, volumes, has_changed_volume, attempts };
+        let store = store_clients::attach(&mut role, disk, io);
+        let mut node = Self { role, alarm, records, orders, volumes, has_changed_volume, attempts, store };
         node.turn(Cause::Boot, io);
         node
     }
@@ -301,6 +321,10 @@ impl Process for Node {
     fn on_request(&mut self, id: OpId, op: Op, io: &mut Io<'_, Self>) {
         let servers = io.config().settings.server_nodes(&io.config().layout);
         let mut random = self.attempts.random_for(id, io);
+        if let Some(store) = &self.store {
+            store.borrow_mut().begin((id, op), random);
+            return self.turn(Cause::Orders(Vec::new()), io);
+        }
         let drawn = servers[random.below(servers.len() as u64) as usize];
         let server =
             io.config().script.targets.get(&id).copied().filter(|_| !self.records.is_retry(id)).unwrap_or(drawn);
@@ -312,7 +336,11 @@ impl Process for Node {
             }
             Role::ClientPrograms(machine, clients) => {
                 machine.world().begin_turn(io.now().0, &io.conditions());
-                clients.begin(machine, (id, op), (server, io.config().settings.port));
+                clients.begin(
+                    machine,
+                    (id, op),
+                    (server, io.config().cluster().application.service(server).settings.port),
+                );
                 self.serve_client_programs(io);
             }
             Role::Server(_) | Role::Waiting => {}
@@ -373,10 +401,8 @@ impl Process for Node {
 
     fn last_error(&self) -> Option<String> {
         match &self.role {
-            Role::Clients(_) => {
-                let answered = |it: &Record| Some(format!("a request to {} failed: {}", it.host, it.error.as_ref()?));
-                self.records.by_server.values().find_map(answered)
-            }
+            Role::Clients(_) => self.records.last_error(),
+            Role::ClientPrograms(..) if self.store.is_some() => self.records.last_error(),
             Role::ClientPrograms(machine, _) => machine.last_error(),
             Role::Server(server) => server.last_error(),
             Role::Waiting => None,

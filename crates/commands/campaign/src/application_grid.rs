@@ -107,7 +107,8 @@ fn model(scenario: &Value) -> Option<Application> {
     let resolved = document.resolve(Seed(0)).ok()?;
     let application = Application::of(&resolved).ok().filter(|it| trial::is_needed(it, &resolved, scenario))?;
     let settings = application.shared_settings();
-    let is_cluster = !settings.containers && application.services.iter().any(|it| it.role == Role::Clients);
+    let is_cluster = (!settings.containers || settings.store_requests().is_some())
+        && application.services.iter().any(|it| it.role == Role::Clients);
     (!is_cluster && settings.after_trial.is_none()).then_some(application)
 }
 
@@ -283,9 +284,16 @@ impl ApplicationGrid {
     }
 }
 
-/// Whether a scenario has the preset that a Compose file or a suite gets if it states none.
+/// Whether a scenario has the preset that `cluster` gives it.
+#[must_use]
+pub fn has_cluster_level(scenario: &Value) -> bool {
+    scenario["params"]["fault_level"] == json::to_value(&FaultLevel::Cluster)
+}
+
+/// Whether a scenario has that preset, or the one that a Compose file or a suite gets if it states none.
 #[must_use]
 pub fn has_implicit_level(scenario: &Value) -> bool {
     let params = &scenario["params"];
-    params["containers"] == true && params["fault_level"] == if params["suite"] == true { "timing" } else { "default" }
+    let of_application = if params["suite"] == true { "timing" } else { "default" };
+    has_cluster_level(scenario) || params["containers"] == true && params["fault_level"] == of_application
 }

@@ -24,6 +24,7 @@ mod run;
 mod seen;
 pub(crate) mod stated;
 pub mod stats;
+pub mod store_test;
 pub mod suite;
 mod suite_run;
 mod tally;

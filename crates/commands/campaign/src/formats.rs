@@ -73,6 +73,18 @@ pub fn load_only(path: &Path, only: &[String]) -> Result<Document, Vec<ScenarioE
     }
 }
 
+/// Loads the YAML text of a scenario that is stored nowhere, as if it were in the working directory. Its shrunk
+/// scenarios cannot refer to it, so they copy its Compose project.
+///
+/// # Errors
+/// As for [`load`].
+pub fn load_text(text: &str) -> Result<Document, Vec<ScenarioError>> {
+    let path = Path::new("scenario.yaml");
+    let mut document = load_from(parse_yaml(path, text).map_err(|error| vec![error])?, path, &[])?;
+    document.value_mut()["params"].as_object_mut().and_then(|params| params.remove("compose"));
+    Ok(document)
+}
+
 /// Loads a shrunk scenario that this process has written. It is JSON, whatever its name is.
 ///
 /// # Errors
@@ -84,7 +96,15 @@ pub fn load_written(path: &Path) -> Result<Document, Vec<ScenarioError>> {
 
 /// Returns `None` for a Compose file.
 fn read_scenario(path: &Path) -> Result<Option<Document>, Vec<ScenarioError>> {
-    let own = if is_yaml(path) { load_yaml(path) } else { Document::load(path).map(Some) };
+    let own = match () {
+        () if compose::is_procfile(path) && path.is_file() => {
+            let file = path.display().to_string();
+            let message = format!("this is a Procfile; `seedstorm cluster {file}` tests the store that it starts");
+            Err(ScenarioError { file: Some(file), ..ScenarioError::new("", message) })
+        }
+        () if is_yaml(path) => read(path).and_then(|text| parse_yaml(path, &text)),
+        () => Document::load(path).map(Some),
+    };
     own.map_err(|error| vec![error])
 }
 
@@ -183,11 +203,11 @@ pub fn load_compose_only(path: &Path, only: &[String]) -> Result<(Document, Arc<
 }
 
 /// Returns `None` for a Compose file.
-fn load_yaml(path: &Path) -> Result<Option<Document>, ScenarioError> {
-    let (file, text) = (path.display().to_string(), read(path)?);
+fn parse_yaml(path: &Path, text: &str) -> Result<Option<Document>, ScenarioError> {
+    let file = path.display().to_string();
     let is_scenario =
         |value: &Value| ["seedstorm", "protocol", "compose", "vary"].iter().any(|it| value.get(it).is_some());
-    match yaml::parse(&file, &text) {
+    match yaml::parse(&file, text) {
         Ok((value, places)) if is_scenario(&value) => {
             let name = file.clone();
             let locate = move |error: ScenarioError| ScenarioError {
@@ -197,7 +217,7 @@ fn load_yaml(path: &Path) -> Result<Option<Document>, ScenarioError> {
             let origin = Origin { locate: Arc::new(locate), notes: Vec::new(), is_compose: false };
             Document::translated(&file, value, origin).map(Some)
         }
-        Err(error) if has_version(&text) => Err(placed(error, None)),
+        Err(error) if has_version(text) => Err(placed(error, None)),
         _ => Ok(None),
     }
 }

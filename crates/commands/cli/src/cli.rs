@@ -17,8 +17,8 @@ use std::time::Duration;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use crate::commands::{
-    bugs, completions, crashes, digests, explore, gate, guide, history, init, list, maelstrom, merge, new, replay, run,
-    schema, shrink, skill, sweep, test,
+    bugs, cluster, completions, crashes, digests, explore, gate, guide, history, init, list, maelstrom, merge, new,
+    replay, run, schema, shrink, skill, sweep, test,
 };
 #[cfg(all(feature = "images", target_os = "linux", target_arch = "x86_64"))]
 use crate::commands::{images, pack};
@@ -50,6 +50,7 @@ enum Command {
     Run(run::Args),
     Replay(replay::Args),
     Gate(gate::Args),
+    Cluster(Box<cluster::Args>),
     Crashes(crashes::Args),
     Explore(explore::Args),
     Sweep(sweep::Args),
@@ -174,7 +175,8 @@ impl Command {
             Self::Maelstrom(args) => args.options.output.console(),
             Self::Replay(args) => args.output.console(),
             Self::Test(args) => Console::new(args.outputs.json),
-            Self::Gate(args) => Console::new(args.outputs.json),
+            Self::Gate(args) => Console::new(args.options.outputs.json),
+            Self::Cluster(args) => Console::new(args.options.outputs.json),
             Self::Crashes(args) => Console::new(args.json),
             Self::Explore(args) => Console::new(args.json),
             Self::Sweep(args) => Console::new(args.json),
@@ -211,6 +213,7 @@ impl Command {
             Self::Replay(args) => replay::execute(args, runners, console),
             Self::Test(args) => test::execute(args, runners, console),
             Self::Gate(args) => gate::execute(args, runners, console),
+            Self::Cluster(args) => cluster::execute(args, runners, console),
             Self::Crashes(args) => crashes::execute(args, runners, console),
             Self::Explore(args) => explore::execute(args, runners, console),
             Self::Sweep(args) => sweep::execute(args, runners, console),

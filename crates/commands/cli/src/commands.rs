@@ -1,6 +1,7 @@
 //! One module for each command: it takes the arguments, and returns an exit code.
 
 pub(crate) mod bugs;
+pub(crate) mod cluster;
 pub(crate) mod completions;
 pub(crate) mod crashes;
 pub(crate) mod digests;

@@ -8,6 +8,7 @@ pub(crate) mod ci_output;
 pub(crate) mod corpus;
 pub(crate) mod failure_args;
 pub(crate) mod fault_level;
+pub(crate) mod gate_options;
 pub(crate) mod model_run;
 pub(crate) mod nearby;
 pub(crate) mod only;

@@ -47,7 +47,9 @@ impl Impact {
             || entry.exchange.is_some() && self.nodes.is_empty() && self.links.is_empty()
     }
 
-    pub(crate) fn has_lost_data(&self) -> bool {
+    /// Whether it is a power failure that has lost or damaged something.
+    #[must_use]
+    pub fn has_lost_data(&self) -> bool {
         self.unsynced.iter().flat_map(|(_, changes)| changes).any(|change| change.survival != Survival::Kept)
     }
 }

@@ -224,6 +224,12 @@ impl Recorder {
                 let entry = Entry::new(Kind::Lifecycle, (at, Some(node)), text);
                 self.timeline.add(Entry { is_bad: true, topic: Topic::ChildExit, ..entry });
             }
+            NodeEvent::ClientCommand { operation, server, command, output } => {
+                if let Some(entry) = self.operations.get(&operation).and_then(|&id| self.timeline.get(id)) {
+                    entry.node = Some(server);
+                    entry.details = [format!("$ {command}"), output].map(|line| clipped(line, LONGEST)).into();
+                }
+            }
             NodeEvent::Line(_) | NodeEvent::File(_) | NodeEvent::Exported(_) => {}
         }
     }

@@ -42,6 +42,16 @@ impl OpenPorts {
         awaited.iter().copied().filter(|&port| !is_open(port)).collect()
     }
 
+    /// Says that this service listens on other ports than this one, or on none.
+    pub(super) fn describe_others(&self, service: &Service, port: u16) -> String {
+        let others: Vec<String> = self.open.keys().map(u16::to_string).collect();
+        match &self.last_output {
+            _ if !others.is_empty() => format!("{} listens on {}, but not on {port}", service.name, others.join(", ")),
+            Some(output) => format!("{} does not listen on {port} or any other port ({output})", service.name),
+            None => format!("{} does not listen on {port} or any other port", service.name),
+        }
+    }
+
     /// Says that a port of this service has not opened.
     pub(crate) fn describe_closed(&self, service: &Service, port: u16) -> String {
         let output = self.last_output.as_deref().unwrap_or("it has printed nothing");
@@ -92,6 +102,15 @@ impl Ports {
             ports.refused = Some(port);
             request_output(node, agenda);
         }
+    }
+
+    /// Whether a port of a node is open. If it is overdue, the node is asked once for its last output.
+    pub(super) fn expect(&mut self, node: NodeId, port: u16, is_overdue: bool, agenda: &mut Agenda) -> bool {
+        let is_open = self.0.entry(node).or_default().open.contains_key(&port);
+        if is_overdue && !is_open {
+            self.on_connect(node, port, agenda);
+        }
+        is_open
     }
 
     /// Whether a service that has started at this time need not be waited for any longer.

@@ -12,7 +12,7 @@ use super::exits;
 use super::ports::Ports;
 use crate::event::{CommandEnd, CommandId, Order, ProgramEnd, Task};
 use crate::settings::{Dependency, Driver, RestartPolicy, When};
-use crate::spec::{Application, Role, Service};
+use crate::spec::{Application, Prerequisite, Role, Service};
 
 /// The name of the property that services are ready again after the faults.
 pub const RECOVERY: &str = "recovery";
@@ -30,6 +30,8 @@ const STABLE_AFTER_FAILURE: Span = Span::secs(15);
 const STABLE_WITHIN: Span = Span::secs(120);
 /// How long a suite waits for the first port of a service, which may have none.
 const LISTENS_WITHIN: Span = Span::secs(30);
+/// How long a service waits for another one to listen. Some nodes of a cluster listen only once their peers run.
+pub(super) const LISTENS_SOON: Span = Span::secs(5);
 /// How long a job may take to finish.
 const JOB_WITHIN: Span = Span::secs(600);
 /// Docker's delay before a restart doubles from the first value to the longest.
@@ -69,6 +71,8 @@ struct Probe {
 struct Progress {
     state: State,
     first_start: Option<Time>,
+    /// Since when the conditions for its first start have been met.
+    unblocked: Option<Time>,
     /// When its program has last ended.
     ended: Time,
     /// Whether it has exited with 0, as a job or a test.
@@ -272,25 +276,35 @@ impl Services {
             && (settings.start_order.is_some() || !settings.published_ports.is_empty() || has_setup())
     }
 
-    fn may_start(&self, service: &Service) -> bool {
-        if service.settings.start_order > self.released {
+    fn is_met(&self, condition: Dependency, node: NodeId, agenda: &mut Agenda) -> bool {
+        let other = &self.all[node.index()];
+        match condition {
+            Dependency::Started => other.first_start.is_some() || other.state == State::Finished,
+            Dependency::Listening => other.first_start.is_some_and(|started| {
+                self.ports.listeners().contains(&node) || agenda.has_come(started + LISTENS_SOON)
+            }),
+            Dependency::Healthy => other.was_healthy,
+            Dependency::Completed => other.is_completed,
+        }
+    }
+
+    fn may_start(&mut self, service: &Service, agenda: &mut Agenda) -> bool {
+        let mut is_met =
+            |it: &Prerequisite| it.nodes.clone().all(|node| self.is_met(it.condition, NodeId(node), agenda));
+        if service.settings.start_order > self.released || !service.depends_on.iter().all(&mut is_met) {
             return false;
         }
-
-        service.depends_on.iter().all(|prerequisite| {
-            prerequisite.nodes.clone().map(|node| &self.all[node as usize]).all(|other| match prerequisite.condition {
-                Dependency::Started => other.first_start.is_some() || other.state == State::Finished,
-                Dependency::Healthy => other.was_healthy,
-                Dependency::Completed => other.is_completed,
-            })
-        })
+        let unblocked = *self.all[service.node.index()].unblocked.get_or_insert(agenda.now);
+        agenda.has_come(unblocked + service.settings.start_delay.unwrap_or_default())
     }
 
     /// Starts the programs and the health checks that are due.
     pub(super) fn work(&mut self, restarts_from: Time, agenda: &mut Agenda) {
-        for service in &self.application.services {
+        for service in &Rc::clone(&self.application).services {
             let starts = match self.all[service.node.index()] {
-                Progress { state: State::Waiting, first_start, .. } => first_start.is_some() || self.may_start(service),
+                Progress { state: State::Waiting, first_start, .. } => {
+                    first_start.is_some() || self.may_start(service, agenda)
+                }
                 Progress { state: State::Restarting { at }, .. } => agenda.has_come(at.max(restarts_from)),
                 _ => false,
             };

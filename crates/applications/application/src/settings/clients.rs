@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use seedstorm_base::time::Span;
 use serde::{Deserialize, Serialize};
 
+use super::StoreRequests;
+
 /// The protocol that clients use to send their operations to the servers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
@@ -36,6 +38,9 @@ pub enum ClientKind {
     /// The command line of your own client program, which runs once for each client. It reads operations as JSON lines
     /// from standard input, and prints one JSON line with the result of each.
     Program(String),
+    /// The requests of your store, by HTTP, by the Redis protocol or as commands. This client learns the store's
+    /// answers before the faults begin, and looks for the node that accepts writes.
+    Requests(StoreRequests),
 }
 
 /// The groups that clients send requests to.

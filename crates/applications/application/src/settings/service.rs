@@ -25,6 +25,8 @@ pub enum Dependency {
     /// The other service has exited with code 0.
     #[serde(alias = "service_completed_successfully")]
     Completed,
+    /// The other service has opened a port, or has run for five seconds.
+    Listening,
 }
 
 /// When a test command runs.
@@ -132,6 +134,9 @@ pub enum FaultLevel {
     Severe,
     /// Only what a busy machine does: late wake-ups, late threads, preemptions, slow syncs and short network delays.
     Timing,
+    /// For replicated stores: partitions, pauses, kills and power failures that outlast an election. Each seed has
+    /// another mixture of them.
+    Cluster,
 }
 
 /// A program that makes the load of a test template, and may exit with code 0.

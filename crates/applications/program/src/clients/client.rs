@@ -9,11 +9,13 @@ mod nats;
 mod postgres;
 mod redis;
 mod sql;
+pub(crate) mod store;
 mod versions;
 mod wrapped;
 mod zookeeper;
 
 use std::cell::RefMut;
+use std::collections::BTreeMap;
 use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
@@ -61,12 +63,11 @@ const NO_SUCH_OPERATION: Failed = Failed::Refused("the program has no such opera
 pub(crate) struct ClientConfig {
     pub(crate) kind: ClientKind,
     pub(crate) sql: Sql,
-    pub(crate) port: u16,
+    /// The port of each server.
+    pub(crate) ports: BTreeMap<NodeId, u16>,
     pub(crate) plain_reads: bool,
     /// They are masked in the errors of servers.
     pub(crate) secrets: Secrets,
-    /// How many servers there are.
-    pub(crate) servers: usize,
 }
 
 impl ClientConfig {
@@ -80,18 +81,18 @@ impl ClientConfig {
         if op.carried().is_some() {
             return Err(NO_SUCH_OPERATION);
         }
-        let mut line = Line::open(network, (server, self.port), random)?;
+        let mut line = Line::open(network, (server, self.ports.get(&server).copied().unwrap_or_default()), random)?;
         let answer = match &self.kind {
             ClientKind::Redis => redis::ask(&mut line, op).await,
             ClientKind::Sentinel { replicas } => redis::ask_primary(&mut line, *replicas, op).await,
             ClientKind::Etcd => etcd::ask(&mut line, op).await,
             ClientKind::Zookeeper => zookeeper::ask(&mut line, self.plain_reads, op).await,
-            ClientKind::Nats => nats::ask(&mut line, self.servers.min(3), self.plain_reads, op).await,
+            ClientKind::Nats => nats::ask(&mut line, self.ports.len().min(3), self.plain_reads, op).await,
             ClientKind::Postgres => sql::ask(&self.sql, postgres::Session(&mut line), op).await,
             ClientKind::Mariadb => sql::ask(&self.sql, mariadb::Session(&mut line), op).await,
             // Not every server of HTTP allows another request on a connection.
             ClientKind::Http(requests) => return http::ask(requests, values, &mut line, op).await,
-            ClientKind::Program(_) => unreachable!("such clients run on a machine"),
+            ClientKind::Program(_) | ClientKind::Requests(_) => unreachable!("such clients have roles of their own"),
         };
         answer.inspect(|_| line.keep())
     }

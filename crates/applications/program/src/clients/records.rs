@@ -47,6 +47,20 @@ impl Records {
         }
     }
 
+    /// Records the result of a request that the client has sent to a server of its own choice.
+    pub(crate) fn add(&mut self, (server, host): (NodeId, &str), is_counted: bool, result: Result<(), String>) {
+        let record =
+            self.by_server.entry(server).or_insert_with(|| Record { host: host.to_owned(), ..Record::default() });
+        record.requests += u64::from(is_counted);
+        record.served += u64::from(is_counted && result.is_ok());
+        record.error = result.err();
+    }
+
+    /// The error of some server whose latest request has failed.
+    pub(crate) fn last_error(&self) -> Option<String> {
+        self.by_server.values().find_map(|it| Some(format!("a request to {} failed: {}", it.host, it.error.as_ref()?)))
+    }
+
     /// A request has failed behind a redirect, which says nothing against the server that has redirected it.
     pub(crate) fn excuse(&mut self, server: NodeId) {
         self.by_server.entry(server).and_modify(|record| record.excused += 1);

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use seedstorm_application::settings::{ClientKind, Servers, Settings, Sql};
+use seedstorm_application::settings::{ClientKind, Servers, Settings, Sql, StoreRequests};
 use seedstorm_application::spec::{Application, CLIENT_GROUP, GROUPS, Naming, PROTOCOL, Role, SERVER_GROUP, StartUp};
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::rng::RandomSource;
@@ -18,7 +18,7 @@ use seedstorm_model::process::{ClusterLayout, Group, Voters};
 use seedstorm_model::property::ClusterView;
 use seedstorm_model::protocol::{HealedTiming, OwnFact, ParamError, Protocol, Setup};
 use seedstorm_model::workload::Scripted;
-use seedstorm_operations::{Judgement, Linearizable, Params, Requests, ValidHistory};
+use seedstorm_operations::{Durable, Judgement, Linearizable, Params, Promise, Requests, ValidHistory};
 
 use crate::clients::script::Script;
 use crate::engine::check::{ElectionSafety, LogMatching, MonotoneTerms};
@@ -45,7 +45,8 @@ struct AnyProgram;
 
 impl Protocol for AnyProgram {
     type Node = Node;
-    type Checks = (ElectionSafety, MonotoneTerms, LogMatching, Linearizable, ValidHistory, AllServersServe, Recovery);
+    type Checks =
+        (ElectionSafety, MonotoneTerms, LogMatching, Linearizable, ValidHistory, AllServersServe, Recovery, Durable);
     type Workload = Requests;
     type Params = Settings;
 
@@ -59,7 +60,6 @@ impl Protocol for AnyProgram {
     const SHARED_PARAMS: &'static [&'static str] = &[
         "client",
         "sql",
-        "port",
         "plain_reads",
         "servers",
         "containers",
@@ -111,13 +111,14 @@ impl Protocol for AnyProgram {
             return Err(ParamError::new("processors", "a machine has from 1 to 64 processors"));
         }
         Hosts::check_names(&settings.names)?;
+        settings.store_requests().map_or(Ok(()), StoreRequests::check)?;
         if settings.naming(&layout) == Naming::Cluster && !settings.lacks_image() {
             for server in settings.server_nodes(&layout) {
                 programs::of_server(&settings, &Placement::first(server, &layout))?;
             }
         }
-        let (judgement, script) = Default::default();
-        Ok(Config { cluster: None, settings: Rc::new(settings), layout, judgement, script })
+        let (judgement, script, workload) = Default::default();
+        Ok(Config { cluster: None, settings: Rc::new(settings), layout, judgement, script, workload })
     }
 
     fn link_configs(all: &mut [&mut Config], place_of: &dyn Fn(NodeId) -> usize) -> Result<(), ParamError> {
@@ -133,6 +134,7 @@ impl Protocol for AnyProgram {
                 }
             }
         }
+        check_ports(&cluster.application)?;
         for config in all {
             config.cluster = Some(Rc::clone(&cluster));
         }
@@ -154,12 +156,16 @@ impl Protocol for AnyProgram {
             let message = r#"custom operations need your own client: write "client": { "program": "…" } under params"#;
             return Err(ParamError::new("operations", message));
         }
+        config.workload = Rc::new(workload.clone());
+        if workload.promise == Some(Promise::Durable) && config.settings.store_requests().is_some() {
+            config.judgement = config.judgement.clone().with_reads_of_any_server();
+        }
         Ok(())
     }
 
     fn adopt_script(config: &mut Config, script: &[Scripted]) -> bool {
         config.script = Script::new(script);
-        true
+        config.settings.store_requests().is_none()
     }
 
     /// The clients, and a majority of each other group. An application is never cut apart.
@@ -214,8 +220,15 @@ fn check_groups(settings: &Settings, layout: &ClusterLayout) -> Result<(), Param
             None => ParamError::new("", "clients need servers, such as { \"client\": 1, \"server\": 3 }"),
         });
     }
-    if programs::of_clients(settings, &Placement::first(NodeId(0), layout))?.is_none() && settings.port == 0 {
-        return Err(ParamError::new("port", "set the port that clients connect to, such as 6379"));
+    programs::of_clients(settings, &Placement::first(NodeId(0), layout)).map(drop)
+}
+
+/// Checks that each server has a port, unless the clients are programs.
+fn check_ports(application: &Application) -> Result<(), ParamError> {
+    let (settings, layout) = (application.shared_settings(), &application.layout);
+    let needs_ports = settings.has_clients(layout) && !matches!(settings.client, ClientKind::Program(_));
+    if needs_ports && settings.server_nodes(layout).iter().any(|&node| application.service(node).settings.port == 0) {
+        return Err(ParamError::new("params.port", "set the port that clients connect to, such as 6379"));
     }
     Ok(())
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use seedstorm_application::fault_times::FaultTimes;
 use seedstorm_application::presets::{apply_grace_periods, is_exposed};
 use seedstorm_application::spec::{Application, StartUp};
-use seedstorm_application::{large_suite, long_partition};
+use seedstorm_application::{cluster_faults, large_suite, long_partition, stored};
 use seedstorm_base::ids::NodeNames;
 use seedstorm_base::rng::{Digest, Seed, Seeds};
 use seedstorm_kernel::activity;
@@ -95,6 +95,9 @@ impl ProgramRunner {
             && let Some(application) = self.application(scenario)
         {
             apply_grace_periods(&mut plan, &application);
+        }
+        if scenario.faults.timeline.is_empty() && stored::read(&scenario.params)?.store_requests().is_some() {
+            cluster_faults::spare_clients(&mut plan, &Application::of(scenario)?);
         }
         if let Some(times) = times {
             times.move_to_traffic(&mut plan);
@@ -255,7 +258,7 @@ impl Runner for ProgramRunner {
         if !self.has_applications {
             return Ok(false);
         }
-        let has_changed = long_partition::narrow(scenario, seed)?;
+        let has_changed = cluster_faults::narrow(scenario, seed)? | long_partition::narrow(scenario, seed)?;
         Ok(large_suite::narrow(scenario, seed)? || has_changed)
     }
 

@@ -94,6 +94,7 @@ impl NodeFact {
             Event::Opened(all) => ("Opened", all.iter().map(|it| it.processes[0].to_string()).collect()),
             Event::UsesSdk => ("UsesSdk", Vec::new()),
             Event::SetupComplete => ("SetupComplete", Vec::new()),
+            Event::StoreTried(result) => ("StoreTried", vec![result.is_ok().to_string()]),
             Event::StopFaults(span) => ("StopFaults", vec![span.to_string()]),
             Event::PauseFaults(is_paused) => ("PauseFaults", vec![is_paused.to_string()]),
             Event::Listening(ports) => ("Listening", ports.iter().map(u16::to_string).collect()),

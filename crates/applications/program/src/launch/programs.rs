@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use seedstorm_application::secrets::Secrets;
-use seedstorm_application::settings::{ClientKind, Settings, Status, When};
+use seedstorm_application::settings::{ClientKind, RequestKind, Settings, Status, StoreRequests, When, command_words};
 use seedstorm_application::spec::Naming;
 use seedstorm_base::time::Span;
 use seedstorm_model::protocol::ParamError;
@@ -39,19 +39,39 @@ pub(crate) fn of_clients(settings: &Settings, at: &Placement<'_>) -> Result<Opti
     if command.trim().is_empty() {
         return Err(ParamError::new("client.program", "name a program, such as \"python3 client.py\""));
     }
+    beside_servers(settings, at, command.clone(), "client.program").map(Some)
+}
+
+/// The programs that run the requests of a store, if these are commands. Each comes with the field of its request, and
+/// lacks its arguments.
+pub(crate) fn of_requests(settings: &Settings, at: &Placement<'_>) -> Result<Vec<(&'static str, Program)>, ParamError> {
+    let requests = settings.store_requests().filter(|requests| requests.kind() == RequestKind::Command);
+    let program = |(field, request): (&'static str, &str)| {
+        let name = shlex::try_quote(&command_words(request)[0]).unwrap_or_default().into_owned();
+        Ok((field, beside_servers(settings, at, name, &format!("client.requests.{field}"))?))
+    };
+    requests.into_iter().flat_map(StoreRequests::all).map(program).collect()
+}
+
+/// The program of a client with this command line, which is the setting `field`.
+fn beside_servers(
+    settings: &Settings,
+    at: &Placement<'_>,
+    command: String,
+    field: &str,
+) -> Result<Program, ParamError> {
     let Settings { facts, logs, status, test, tests, healthcheck, image, entrypoint, shared_volumes, .. } =
         Settings::default();
-    let command = command.clone();
     let own = Settings { command, facts, logs, status, test, tests, healthcheck, ..settings.clone() };
     let own = Settings { image, entrypoint, shared_volumes, ..own };
     let mut program = of_server(&own, at).map_err(|error| match error.field.as_str() {
-        "command" => ParamError::new("client.program", error.message),
+        "command" => ParamError::new(field, error.message),
         _ => error,
     })?;
     if settings.naming(at.layout) == Naming::Cluster {
         local::bring(&mut program.command, &settings.in_project(""));
     }
-    Ok(Some(program))
+    Ok(program)
 }
 
 /// A command with these words, and otherwise like `base`. `example` goes into the error if there are no words.

@@ -1,6 +1,7 @@
 //! Finds the programs and the files that a scenario needs and this machine lacks.
 
 use seedstorm_application::spec::{Application, Role, Service, StartUp};
+use seedstorm_base::ids::NodeId;
 use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_supervisor::{Command, StartError};
 
@@ -55,6 +56,11 @@ pub(crate) fn of_services(application: &Application) -> Vec<ScenarioError> {
         for service in application.services.iter().filter(|service| service.role != Role::Clients) {
             of_service(service, application, &mut errors);
         }
+        let clients = Placement::first(NodeId(0), &application.layout);
+        let requests = programs::of_requests(application.shared_settings(), &clients).unwrap_or_default();
+        errors.extend(requests.iter().find_map(|(field, program)| {
+            Some(ScenarioError::new(format!("params.client.requests.{field}"), of_service_command(&program.command)?))
+        }));
     }
     errors
 }

@@ -19,6 +19,9 @@ pub struct Answer {
     pub cause: String,
     /// The ids of the faults that are blamed. The most decisive comes first.
     pub faults: Vec<String>,
+    /// What the failure needs, if that is less than faults of any kind.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub needs: Option<Needs>,
     /// What these faults have interrupted and lost, each with its label.
     pub effects: Vec<(String, String)>,
     /// Whether there is a passing run to compare with.
@@ -30,6 +33,18 @@ pub struct Answer {
     /// The code of the failed test, if the project has it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub source: Option<SourceExcerpt>,
+}
+
+/// What a failure needs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Needs {
+    /// It happens without any fault.
+    NoFault,
+    /// All blamed faults restart nodes, and one is a power failure that has lost data.
+    PowerFailures,
+    /// All blamed faults restart nodes, and none has lost data that was written to a file.
+    Restarts,
 }
 
 /// The code around the line at which a test has failed.

@@ -19,6 +19,7 @@ use super::frequencies::Frequencies;
 use super::guided::GuidedResults;
 use super::pairs::{self, MissingPair, Together};
 use super::run::{Job, SeedResult};
+use super::store_test::StoreTest;
 use super::tally::Tally;
 use super::verdict::{CampaignVerdict, UnusableFile};
 use crate::accept::AcceptEntry;
@@ -105,6 +106,9 @@ pub struct ScenarioResults {
     /// What no run of its protocol can show.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub blind_spot: Option<String>,
+    /// What the workload checks, if the scenario tests the promise of a replicated store.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub store: Option<StoreTest>,
     /// The promises that its settings give up.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub gives_up: Vec<String>,
@@ -155,6 +159,7 @@ impl ScenarioResults {
             protocol: job.runner.name().to_owned(),
             bug: bug.map(str::to_owned),
             gives_up: job.given_up(),
+            store: StoreTest::of(job.document.value()),
             ..Self::default()
         }
     }

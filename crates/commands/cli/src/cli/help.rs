@@ -8,6 +8,7 @@ const GROUPS: &[(&str, &[(&str, &str)])] = &[
         "Everyday commands",
         &[
             ("test", "Find bugs and flaky tests with the test command that you have"),
+            ("cluster", "Test a replicated store, from the start lines of its nodes"),
             ("run", "Run one seed of a scenario"),
             ("replay", "Repeat a failing run exactly, and show its cause"),
             ("gate", "Run many seeds with random faults, and give a verdict for CI"),

@@ -1,26 +1,18 @@
 //! `gate`: runs many seeds of many scenarios, for CI.
 
 use std::collections::{BTreeSet, VecDeque};
-use std::num::NonZeroUsize;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use crate::options::bug_hunts;
-use crate::options::ci_output::{CiOutput, open_first_report};
+use crate::options::ci_output::open_first_report;
 use crate::options::corpus;
-use crate::options::failure_args::FailureArgs;
-use crate::options::fault_level::FaultLevelArgs;
+use crate::options::gate_options::{DEFAULT_SEEDS, GateOptions};
 use crate::options::model_run::ModelRun;
-use crate::options::only::OnlyArgs;
 use crate::options::scenario_files::{check_is_scenario, files, note_built_in, note_origin, note_roles};
-use crate::options::set_args::SetArgs;
-use crate::options::shard;
-use crate::pipeline::budget::TimeLimit;
-use crate::pipeline::campaign::{
-    COMPOSE_TIME, Campaign, Changes, Ended, RECHECK_EVERY, UNLIMITED, all_cores, scenario_path,
-};
+use crate::pipeline::campaign::{Campaign, Changes, Ended, all_cores, scenario_path};
 use crate::pipeline::files::Files;
 use crate::pipeline::stages;
 use crate::report::campaign::{explored, text};
@@ -31,10 +23,7 @@ use crate::terminal::error::{CliError, ErrorLocation};
 use crate::terminal::exit::Exit;
 use crate::terminal::interrupt;
 use crate::terminal::progress::Progress;
-use crate::terminal::units::wall_time;
-use seedstorm_campaign::campaign::{
-    CampaignOptions, CampaignVerdict, Frequencies, Job, RecheckSample, Results, ScenarioResults, Shard, UnusableFile,
-};
+use seedstorm_campaign::campaign::{CampaignVerdict, Frequencies, Job, Results, ScenarioResults, UnusableFile};
 use seedstorm_campaign::runner::Runner;
 use seedstorm_campaign::shipped;
 use seedstorm_compose as compose;
@@ -61,38 +50,8 @@ pub(crate) struct Args {
     /// scenarios`)
     #[arg(value_name = "SCENARIO", required_unless_present = "corpus")]
     paths: Vec<PathBuf>,
-    /// Number of seeds per scenario [default: 1000, or as many as --for allows; a Compose file runs for 5min]
-    #[arg(long, value_name = "N")]
-    seeds: Option<u64>,
-    /// First seed
-    #[arg(long, value_name = "SEED", default_value_t = 0)]
-    from: u64,
-    /// Stop after this much real time, such as 5min, and report how many seeds were run. At least one run finishes
-    #[arg(long = "for", value_name = "TIME", value_parser = wall_time, conflicts_with = "shard")]
-    time: Option<Duration>,
-    /// Turn off the guided search. By default, a gate of unmodified binaries or tokio services that has only a time
-    /// limit spends half of the time on branches of earlier runs
-    #[arg(long)]
-    no_guided_search: bool,
-    /// Stop a scenario at its first failing seed
-    #[arg(long)]
-    fail_fast: bool,
-    /// Stop a scenario after this many failing seeds; checked after 50, 100, 200, 400, … seeds
-    #[arg(long, value_name = "N")]
-    max_failures: Option<u64>,
-    /// Number of parallel runs [default: number of cores]
-    #[arg(long, value_name = "N")]
-    jobs: Option<NonZeroUsize>,
-    /// Run only shard I of N, such as 2/4; `merge` combines the results of all shards
-    ///
-    /// `auto` reads both numbers from the environment variables of Slurm, Kubernetes, AWS Batch, GitLab or Buildkite.
-    /// `auto/4` reads only the shard number from them.
-    #[arg(long, value_name = "I/N", value_parser = shard::parse)]
-    shard: Option<Shard>,
-    /// Check determinism by repeating one in N runs in another process; 0 turns the check off. Except with unmodified
-    /// binaries, runs are also repeated in this process
-    #[arg(long, alias = "twice", value_name = "N", default_value_t = RECHECK_EVERY)]
-    recheck_every: u64,
+    #[command(flatten)]
+    pub(crate) options: GateOptions,
     /// Record how often each situation occurs, such as a fault taking effect, as a baseline for later gates
     ///
     /// The frequencies are written to frequencies.jsonl in the directory of the scenarios. This needs at least 1,000
@@ -105,33 +64,13 @@ pub(crate) struct Args {
     /// does not find the bug. For bugs that raft/default rarely finds, raft/old-terms follows if it has found nothing.
     #[arg(long, value_name = "NAME")]
     bug: Option<String>,
-    #[command(flatten)]
-    settings: SetArgs,
-    #[command(flatten)]
-    only: OnlyArgs,
-    #[command(flatten)]
-    faults: FaultLevelArgs,
-    /// Directory of regression tests: saved reproducers and shrunk scenarios. They run first, and the report shows
-    /// which of them still fail
-    #[arg(long, value_name = "DIR")]
-    corpus: Option<PathBuf>,
-    /// Open the HTML report of the first finding in a browser
-    #[arg(long, conflicts_with = "no_reports")]
-    open: bool,
-    #[command(flatten)]
-    failure_args: FailureArgs,
-    #[command(flatten)]
-    pub(crate) outputs: CiOutput,
 }
-
-const DEFAULT_SEEDS: u64 = 1_000;
 
 pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
     let started = Instant::now();
     args.check(runners)?;
-    args.outputs.check()?;
-    let files = &args.failure_args.open()?;
-    args.shard.iter().for_each(|shard| console.print_note(&format!("shard {shard}")));
+    let files = &args.options.failure_args.open()?;
+    args.options.shard.iter().for_each(|shard| console.print_note(&format!("shard {shard}")));
     note_built_in(&args.paths, console);
     let Selection { jobs, mut unusable, skipped, sweeps, models_elsewhere } = args.select(files, runners, console);
     skipped.iter().for_each(|it| console.print_note(&format!("skipped: {}: {}", it.file, it.error)));
@@ -141,7 +80,7 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     if !sweeps.is_empty() {
         console.print_note(&format!("left out, because `sweep` runs them: {}", sweeps.join(", ")));
     }
-    if jobs.is_empty() && unusable.len() == 1 && args.corpus.is_none() {
+    if jobs.is_empty() && unusable.len() == 1 && args.options.corpus.is_none() {
         return Err(CliError { origin: ErrorLocation::Elsewhere, ..unusable.remove(0).1 });
     }
     let unusable: Vec<_> =
@@ -151,13 +90,17 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         return Err(CliError::input(format!("--bug: none of these protocols has the bug {bug:?} (see `list bugs`)")));
     }
     for job in &jobs {
-        let time = args.own_time(job).map(|_| "the gate runs for 5min; change that with --seeds or --for".to_owned());
+        let time = args.options.note_on_time(job);
         for note in job.doubts().into_iter().chain(job.given_up()).chain(time) {
             console.print_note(&format!("{}: {note}", scenario_path(job)));
         }
     }
-    let corpus =
-        args.corpus.as_deref().map(|folder| corpus::run(folder, (args.jobs, files), runners, console)).transpose()?;
+    let corpus = args
+        .options
+        .corpus
+        .as_deref()
+        .map(|folder| corpus::run(folder, (args.options.jobs, files), runners, console))
+        .transpose()?;
     let interrupted = interrupt::stop_flag().load(Ordering::Relaxed);
     let mut gate = Gate { args, jobs: &jobs, files, started, scenarios: Vec::new(), unusable, interrupted };
     gate.run_all(console);
@@ -167,19 +110,19 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         && args.is_second(job)
         && [first, second].iter().all(|it| it.verdict() == CampaignVerdict::Holds)
     {
-        console.print(&text::details(first, args.outputs.verbose, console.format()));
+        console.print(&text::details(first, args.options.outputs.verbose, console.format()));
     }
-    if args.shard.is_none() && !interrupted {
+    if args.options.shard.is_none() && !interrupted {
         bug_hunts::notes(&scenarios, runners).iter().for_each(|note| console.print_note(note));
     }
     let mut results = Results::new(scenarios, unusable, interrupted);
     (results.corpus, results.skipped) = (corpus.unwrap_or_default(), skipped);
     results.all_skipped =
         jobs.is_empty() && !args.paths.is_empty() && results.unusable.is_empty() && models_elsewhere.is_empty();
-    if args.open {
+    if args.options.open {
         open_first_report(&results, console);
     }
-    args.outputs.report(results, console)
+    args.options.outputs.report(results, console)
 }
 
 impl Args {
@@ -190,23 +133,20 @@ impl Args {
 
     /// The files that can be read.
     fn documents(&self) -> impl Iterator<Item = Document> {
-        files(&self.paths, None).into_iter().flatten().flat_map(|file| shipped::load_only(&file, &self.only.services))
+        files(&self.paths, None)
+            .into_iter()
+            .flatten()
+            .flat_map(|file| shipped::load_only(&file, &self.options.only.services))
     }
 
     /// Rejects invalid and contradictory options before anything runs.
     fn check(&self, runners: &[&dyn Runner]) -> Result<(), CliError> {
-        shard::check_seeds(self.from, self.count(), self.shard)?;
-        if self.save_frequencies && self.count() < DEFAULT_SEEDS {
+        self.options.check()?;
+        if self.save_frequencies && self.options.count() < DEFAULT_SEEDS {
             return Err(CliError::input("--save-frequencies: reliable frequencies need at least 1,000 seeds"));
         }
-        if self.paths.is_empty() && !self.only.services.is_empty() {
+        if self.paths.is_empty() && !self.options.only.services.is_empty() {
             return Err(CliError::input("--only needs a Compose file; the files of a corpus keep their own services"));
-        }
-        if self.max_failures == Some(0) {
-            return Err(CliError::input("--max-failures must be at least 1"));
-        }
-        if self.fail_fast && self.max_failures.is_some() {
-            return Err(CliError::input("--fail-fast and --max-failures cannot be combined"));
         }
         let bugs = || runners.iter().flat_map(|runner| runner.bugs()).map(|bug| bug.name);
         match &self.bug {
@@ -222,40 +162,6 @@ impl Args {
         }
     }
 
-    fn count(&self) -> u64 {
-        match (self.seeds, self.time) {
-            (Some(seeds), _) => seeds,
-            (None, None) => DEFAULT_SEEDS,
-            (None, Some(_)) => UNLIMITED,
-        }
-    }
-
-    /// The time for which this scenario runs because no option limits it.
-    fn own_time(&self, job: &Job<'_>) -> Option<Duration> {
-        let is_compose = job.document.origin().is_some_and(|origin| origin.is_compose);
-        (is_compose && self.seeds.is_none() && self.time.is_none()).then_some(COMPOSE_TIME)
-    }
-
-    /// The seeds of this scenario that all shards run together.
-    fn all_seeds_of(&self, job: &Job<'_>) -> Range<u64> {
-        let count = self.own_time(job).map_or(self.count(), |_| UNLIMITED);
-        self.from..self.from.saturating_add(count.min(job.max_seeds().unwrap_or(u64::MAX)))
-    }
-
-    /// The seeds of this scenario that this shard runs.
-    fn seeds_of(&self, job: &Job<'_>) -> Range<u64> {
-        if job.is_model() {
-            return 0..0;
-        }
-        let all = self.all_seeds_of(job);
-        self.shard.map_or(all.clone(), |shard| shard.part_of(all))
-    }
-
-    /// The requested seeds, or `None` if only `--for` limits their number.
-    fn requested_seeds(&self, job: &Job<'_>) -> Option<Range<u64>> {
-        (self.seeds.is_some() || self.time.or(self.own_time(job)).is_none()).then(|| self.all_seeds_of(job))
-    }
-
     /// The campaign of one of `all` scenarios, which gets this much time.
     fn campaign<'a>(
         &self,
@@ -263,31 +169,11 @@ impl Args {
         time: Option<Duration>,
         files: &'a Files,
     ) -> Campaign<'a> {
+        let usual = self.options.campaign(job, time, files);
         Campaign {
-            options: CampaignOptions {
-                seeds: self.seeds_of(job),
-                jobs: self.jobs.unwrap_or_else(all_cores),
-                fail_fast: self.fail_fast,
-                max_failures: self.max_failures,
-                deadline: None,
-                sample: RecheckSample { one_in: self.recheck_every, first: self.from },
-            },
-            asked: self.requested_seeds(job),
-            shard: self.shard,
-            changes: Changes {
-                bug: self.bug.clone(),
-                must_find_bug: self.is_hunt(job, all),
-                set: self.settings.texts(),
-                only: self.only.services.clone(),
-            },
-            is_guided: time.is_some() && self.seeds.is_none() && !self.no_guided_search,
+            changes: Changes { bug: self.bug.clone(), must_find_bug: self.is_hunt(job, all), ..usual.changes },
             saves_frequencies: self.save_frequencies,
-            limit: match time {
-                Some(time) if self.time.is_some() && job.is_expensive() => TimeLimit::Strict(Instant::now() + time),
-                Some(time) => TimeLimit::ForSeeds(Instant::now() + time),
-                None => TimeLimit::None,
-            },
-            ..Campaign::new(job, 0..0, files)
+            ..usual
         }
     }
 
@@ -321,10 +207,10 @@ impl Args {
     fn add_second<'e>(&self, protocol: &str, jobs: &mut Vec<Job<'e>>, runners: &[&'e dyn Runner], console: &Console) {
         let place = |name: &str| jobs.iter().position(|job| scenario_path(job) == name);
         if let Some(second) = bug_hunts::second_scenario(protocol, self.bug.as_deref())
-            && (self.settings.set.is_empty() || self.bug.is_some())
+            && (self.options.settings.set.is_empty() || self.bug.is_some())
             && let (Some(first), None) = (place(&format!("{protocol}/default")), place(second))
             && let Ok(Loaded::Job(job)) = self.job(Path::new(second), runners, console)
-            && job.prepare(Seed(self.from)).is_ok()
+            && job.prepare(Seed(self.options.from)).is_ok()
         {
             jobs.insert(first + 1, *job);
         }
@@ -363,12 +249,12 @@ impl Args {
     fn job<'e>(&self, file: &Path, runners: &[&'e dyn Runner], console: &Console) -> Result<Loaded<'e>, CliError> {
         let is_named =
             self.paths.iter().any(|path| path == file || compose::file_in(path).is_some_and(|it| it == file));
-        let mut document = shipped::load_only(self.hunt(file, console), &self.only.services)?;
+        let mut document = shipped::load_only(self.hunt(file, console), &self.options.only.services)?;
         if is_sweep(&document) && !is_named && document.value().get("cells").is_none() {
             return Ok(Loaded::Sweep);
         }
         check_is_scenario(&document)?;
-        shipped::check_only(&document, &self.only.services)?;
+        shipped::check_only(&document, &self.options.only.services)?;
         if self.save_frequencies && shipped::scenario(file).is_some() {
             let message = "it is built in, so its frequencies cannot be saved; `new` copies it to a file";
             return Err(document.add_place(ScenarioError::new("", message)).into());
@@ -385,25 +271,25 @@ impl Args {
             document.inject_bug(bug);
         }
         note_origin(&document, console);
-        self.faults.apply(&mut document)?;
-        self.settings.apply(&mut document, runners)?.iter().for_each(|note| console.print_note(note));
+        self.options.faults.apply(&mut document)?;
+        self.options.settings.apply(&mut document, runners)?.iter().for_each(|note| console.print_note(note));
         let job = Job::new(runners, document)?;
         if job.is_model() {
             job.model()?;
-            if self.shard.is_some_and(|shard| shard.number > 1) {
+            if self.options.shard.is_some_and(|shard| shard.number > 1) {
                 return Ok(Loaded::InFirstShard);
             }
         }
-        if self.own_time(&job).is_some() && (self.shard.is_some() || self.save_frequencies) {
+        if self.options.own_time(&job).is_some() && (self.options.shard.is_some() || self.save_frequencies) {
             return Err(CliError::input(format!(
-                "{}: a Compose file needs --seeds with --shard or --save-frequencies",
+                "{}: a Compose file or a cluster needs --seeds with --shard or --save-frequencies",
                 file.display()
             )));
         }
         match job.missing() {
             // The trial run of an application shows whether it starts.
             None if job.document.origin().is_some_and(|origin| origin.is_compose) => {
-                note_roles(&job.document, &job.prepare(Seed(self.from))?.0, console);
+                note_roles(&job.document, &job.prepare(Seed(self.options.from))?.0, console);
             }
             None => {}
             Some(_) if is_named => return Err(job.all_missing().into()),
@@ -454,19 +340,20 @@ struct Gate<'a> {
 impl Gate<'_> {
     fn run_all(&mut self, console: &mut Console) {
         let jobs = self.jobs;
-        let each = jobs.iter().map(|job| self.args.seeds_of(job)).map(|seeds| seeds.end - seeds.start);
-        let is_counted = jobs.iter().all(|job| self.args.requested_seeds(job).is_some());
+        let each = jobs.iter().map(|job| self.args.options.seeds_of(job)).map(|seeds| seeds.end - seeds.start);
+        let is_counted = jobs.iter().all(|job| self.args.options.requested_seeds(job).is_some());
         let progress = Progress::over(is_counted.then(|| each.sum()));
         let (mut left, mut total): (VecDeque<&Job<'_>>, _) = (jobs.iter().collect(), jobs.len());
         while let Some(job) = left.pop_front().filter(|_| !self.interrupted) {
             let Some(results) = self.run_scenario(job, left.len() + 1, &progress, console) else { continue };
             // The bug needs no second search. Shards cannot know what the others have found.
-            let is_found = self.args.bug.is_some() && !results.tally.findings.is_empty() && self.args.shard.is_none();
+            let is_found =
+                self.args.bug.is_some() && !results.tally.findings.is_empty() && self.args.options.shard.is_none();
             if is_found && left.front().is_some_and(|next| self.args.is_second(next)) {
                 left.pop_front();
                 total -= 1;
             }
-            let seeds = self.args.seeds_of(job);
+            let seeds = self.args.options.seeds_of(job);
             progress.with_bar_hidden(|| {
                 self.print_baseline(job, &results, console);
                 self.print_progress(&results, &seeds, total == 1, console);
@@ -485,10 +372,12 @@ impl Gate<'_> {
     ) -> Option<ScenarioResults> {
         let args = self.args;
         // The remaining scenarios share the remaining time equally.
-        let time =
-            args.time.map(|time| time.saturating_sub(self.started.elapsed()) / u32::try_from(left).unwrap_or(u32::MAX));
-        let time = time.or(args.own_time(job));
-        let jobs = args.jobs.unwrap_or_else(all_cores);
+        let time = args
+            .options
+            .time
+            .map(|time| time.saturating_sub(self.started.elapsed()) / u32::try_from(left).unwrap_or(u32::MAX));
+        let time = time.or(args.options.own_time(job));
+        let jobs = args.options.jobs.unwrap_or_else(all_cores);
         let ended = if job.is_model() {
             let options = explore::Options { jobs, time, ..explore::Options::default() };
             let note = |note: &str| {
@@ -523,9 +412,9 @@ impl Gate<'_> {
     /// Prints the results of a finished scenario: in full if it is the only one, in one line if it passes.
     fn print_progress(&self, results: &ScenarioResults, seeds: &Range<u64>, is_single: bool, console: &mut Console) {
         if is_single {
-            console.print(&text::details(results, self.args.outputs.verbose, console.format()));
+            console.print(&text::details(results, self.args.options.outputs.verbose, console.format()));
         } else if results.verdict() != CampaignVerdict::Holds {
-            console.print(&text::summary(results, self.args.outputs.verbose, console.format()));
+            console.print(&text::summary(results, self.args.options.outputs.verbose, console.format()));
         } else if let Some(model) = &results.explored {
             console.print_note(&format!("{}: {}", results.file, explored::verdict(results, model)));
         } else {

@@ -56,8 +56,19 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         translate_job(&directory, &jobs[0], &[])?;
         return propose_without_compose(&directory, &jobs, args.installed, console);
     }
+    let procfile = if args.path.is_dir() { args.path.join("Procfile") } else { args.path.clone() };
+    let has_procfile = procfile.is_file() && compose::is_procfile(&procfile);
+    if has_procfile {
+        let name = quote(&procfile.strip_prefix(".").unwrap_or(&procfile).to_string_lossy());
+        let line = visible(&command(&format!("cluster {name}"))).into_owned();
+        console.print(&format!(
+            "If the Procfile starts the nodes of a replicated store, test that with:\n\n    {line}\n\n"
+        ));
+    }
     let file = match compose_file(&args.path) {
+        _ if has_procfile && args.path.is_file() => return Ok(Exit::Holds),
         Ok(file) => file,
+        Err(_) if has_procfile && propose_suite(&args.path, None).is_empty() => return Ok(Exit::Holds),
         Err(missing) if propose_suite(&args.path, None).is_empty() => return Err(missing),
         Err(_) => {
             return propose_without_compose(&args.path, &compose::workflow_jobs(&args.path), args.installed, console);

@@ -7,7 +7,7 @@ use seedstorm_kernel::scenario::{Document, ScenarioError, parse_settings};
 pub(crate) struct FaultLevelArgs {
     /// Replace the faults of a Compose file, or of another scenario of unmodified binaries, with this preset, which is
     /// scaled to the length of the run
-    #[arg(long = "faults", value_name = "LEVEL", value_parser = ["none", "timing", "mild", "default", "harsh", "severe"])]
+    #[arg(long = "faults", value_name = "LEVEL", value_parser = ["none", "timing", "mild", "default", "harsh", "severe", "cluster"])]
     pub(crate) level: Option<String>,
 }
 

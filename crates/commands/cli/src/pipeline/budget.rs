@@ -16,7 +16,7 @@ use crate::terminal::ticker::Ticker;
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// How long after a strict deadline all work is cancelled.
-const GRACE: Duration = Duration::from_secs(4);
+pub(crate) const GRACE: Duration = Duration::from_secs(4);
 
 /// How many runs the determinism check takes, with the trial run of its process, and how many the report of a finding.
 const RUNS_TO_RECHECK: u32 = 2;
@@ -77,6 +77,8 @@ struct Demand {
     first_run: Option<Duration>,
     /// Whether the determinism check is off, as it is for a large suite.
     skips_recheck: bool,
+    /// Whether the search leaves time to shrink a finding that it may make at its very end.
+    keeps_time_to_shrink: bool,
     has_failed_run: bool,
     /// The number of runs in which no accepted flaky test has failed.
     steady_runs: i64,
@@ -145,6 +147,9 @@ impl Shared {
         if demand.reports() > 0 {
             reserved += first_run * RUNS_TO_EXPLAIN * demand.reports() + self.shrinking_within;
             all += self.shrinking_beyond;
+        }
+        if demand.keeps_time_to_shrink {
+            reserved = reserved.max(total / 4);
         }
         let seeds = (total + GRACE).saturating_sub(reserved).max(total / 2);
         // Broken calls find more than further seeds do, so they leave at most a fifth of the time to what follows.
@@ -265,6 +270,10 @@ impl Budget {
     /// The search gets the time of the determinism check.
     pub(super) fn note_no_recheck(&self) {
         self.update(|demand| demand.skips_recheck = true);
+    }
+
+    pub(super) fn keep_time_to_shrink(&self) {
+        self.update(|demand| demand.keeps_time_to_shrink = true);
     }
 
     /// An accepted flaky test has failed in a run that is yet to be noted.

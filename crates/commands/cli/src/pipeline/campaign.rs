@@ -48,6 +48,8 @@ pub(crate) struct Campaign<'a> {
     /// Whether the frequencies of these runs become what is usual.
     pub(crate) saves_frequencies: bool,
     pub(crate) limit: TimeLimit,
+    /// Whether a quarter of a strict limit is kept for a finding, even while there is none.
+    pub(crate) keeps_time_to_shrink: bool,
     pub(crate) clock: Clock,
     pub(crate) files: &'a Files,
     pub(crate) suite: Option<Suite>,
@@ -137,6 +139,7 @@ impl<'a> Campaign<'a> {
             is_guided: false,
             saves_frequencies: false,
             limit: TimeLimit::None,
+            keeps_time_to_shrink: false,
             clock: Clock::real(),
             files,
             suite: None,

@@ -30,7 +30,7 @@ impl Files {
         Self { folder, has_reports, shrink_time, marker: None }
     }
 
-    pub(super) fn shrinks(&self) -> bool {
+    pub(crate) fn shrinks(&self) -> bool {
         self.shrink_time != Some(Duration::ZERO)
     }
 

@@ -46,6 +46,9 @@ pub(crate) fn run(mut campaign: Campaign<'_>, listener: &dyn Listener) -> Result
     if campaign.options.sample.one_in == 0 {
         budget.note_no_recheck();
     }
+    if campaign.keeps_time_to_shrink {
+        budget.keep_time_to_shrink();
+    }
     let pipeline = Pipeline::with_budget(budget, &job, campaign.options.jobs, campaign.files, listener);
     let seeds = Seeds::new(campaign, &pipeline);
 

@@ -19,6 +19,7 @@ mod operations;
 pub(crate) mod page;
 mod restarts;
 pub mod shrink;
+mod store;
 mod suite;
 #[cfg(all(test, feature = "junit"))]
 mod tests;

@@ -63,6 +63,17 @@ pub enum NodeEvent {
     },
     /// A test or a test command has begun or ended. The same end may be reported twice.
     Test(TestSpan),
+    /// The command of a client has given an operation its result.
+    ClientCommand {
+        /// The id of the operation.
+        operation: String,
+        /// The server that the command has asked.
+        server: NodeId,
+        /// The command line.
+        command: String,
+        /// How it has ended, and what it has printed.
+        output: String,
+    },
 }
 
 /// When a test or a test command ran.

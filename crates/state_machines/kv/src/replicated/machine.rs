@@ -76,6 +76,8 @@ pub enum Reply<A> {
     /// This attempt has no effect, and retries would soon fail as well, for this reason. Digests cover its text, so it
     /// must not be reworded.
     Refused(&'static str),
+    /// This attempt may have taken effect or not.
+    Unknown,
 }
 
 impl<A> Reply<A> {
@@ -87,6 +89,7 @@ impl<A> Reply<A> {
             Self::Redirect(node) => Outcome::Redirect(node),
             Self::Busy => Outcome::Busy,
             Self::Refused(_) => Outcome::Refused,
+            Self::Unknown => Outcome::Unknown,
         }
     }
 }

@@ -133,7 +133,7 @@ impl Session {
                 self.send(io);
             }
             // It asks again when the time is over.
-            Reply::Redirect(_) | Reply::Busy | Reply::Refused(_) => {}
+            Reply::Redirect(_) | Reply::Busy | Reply::Refused(_) | Reply::Unknown => {}
         }
         None
     }

@@ -38,10 +38,10 @@ pub(crate) fn response(received: &[u8], is_closed: bool) -> Parsed<(u16, Vec<u8>
     Ok(parse(received, is_closed)?.map(|(Response { status, body, .. }, length)| ((status, body), length)))
 }
 
-struct Response {
-    status: u16,
+pub(super) struct Response {
+    pub(super) status: u16,
     location: Option<String>,
-    body: Vec<u8>,
+    pub(super) body: Vec<u8>,
 }
 
 fn parse(received: &[u8], is_closed: bool) -> Parsed<Response> {
@@ -92,7 +92,11 @@ fn whole_chunks(mut rest: &[u8]) -> Result<Option<Vec<u8>>, ()> {
 
 /// Sends a request, and follows the redirects that keep its method and its body. After the others, such as 303, a write
 /// may have taken effect.
-async fn exchange(line: &mut Line, text: &str, headers: &BTreeMap<String, String>) -> Result<Response, Failed> {
+pub(super) async fn exchange(
+    line: &mut Line,
+    text: &str,
+    headers: &BTreeMap<String, String>,
+) -> Result<Response, Failed> {
     let (method, rest) = text.split_once(' ').ok_or(NO_SUCH_OPERATION)?;
     let (path, body) = rest.split_once(' ').unwrap_or((rest, ""));
     let (mut path, mut headers) = (path.to_owned(), headers.clone());

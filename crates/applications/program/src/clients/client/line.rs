@@ -178,6 +178,11 @@ impl Line {
         Ok(())
     }
 
+    /// The server at its other end.
+    pub(super) fn server(&self) -> NodeId {
+        self.to.0
+    }
+
     /// Whether this is the first name of a machine, and not an alias such as that of its group.
     pub(super) fn is_machine(&self, name: &str) -> bool {
         let hosts = &self.network.hosts;

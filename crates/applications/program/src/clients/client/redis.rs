@@ -41,8 +41,8 @@ fn failure(error: &str) -> Failed {
 }
 
 #[derive(Debug, PartialEq)]
-enum Said {
-    Status,
+pub(super) enum Said {
+    Status(String),
     Error(String),
     Number(i64),
     Text(Option<String>),
@@ -54,7 +54,7 @@ fn parse(bytes: &[u8], depth: u32) -> Parsed<Said> {
     let (kind, number) = head.split_at_checked(1).ok_or(())?;
     let mut length = bytes.len() - rest.len();
     let said = match (kind, number.parse::<i64>()) {
-        ("+", _) => Said::Status,
+        ("+", _) => Said::Status(number.to_owned()),
         ("-", _) => Said::Error(number.to_owned()),
         (":", Ok(number)) => Said::Number(number),
         ("$" | "*", Ok(..0)) => Said::Text(None),
@@ -77,7 +77,7 @@ fn parse(bytes: &[u8], depth: u32) -> Parsed<Said> {
     Ok(Some((said, length)))
 }
 
-fn command(words: &[&str]) -> String {
+pub(super) fn command(words: &[&str]) -> String {
     let each = words.iter().map(|word| format!("${}\r\n{word}\r\n", word.len()));
     format!("*{}\r\n{}", words.len(), each.collect::<String>())
 }
@@ -110,7 +110,7 @@ fn answer(op: &Op, said: &[Said]) -> Result<Answer, Failed> {
     Ok(match (said, op) {
         ([Said::Text(value), ..], Op::Get(_)) => Answer::Value(value.clone().map(Into::into)),
         ([Said::Text(value), ..], Op::Cas { .. }) => Answer::Differs(value.clone().map(Into::into)),
-        ([Said::Status, ..], Op::Put(..)) => Answer::Done,
+        ([Said::Status(_), ..], Op::Put(..)) => Answer::Done,
         ([Said::Number(length), ..], Op::Append(..)) => Answer::Length(length.cast_unsigned()),
         ([Said::Number(_), ..], Op::Cas { .. }) => Answer::Swapped,
         ([Said::Error(error), ..], _) => return Err(failure(error)),
@@ -119,9 +119,14 @@ fn answer(op: &Op, said: &[Said]) -> Result<Answer, Failed> {
 }
 
 pub(super) async fn ask(line: &mut Line, op: &Op) -> Result<Answer, Failed> {
+    answer(op, &[follow(line, command_for(op)).await?])
+}
+
+/// Sends a command, and follows `MOVED`.
+pub(super) async fn follow(line: &mut Line, command: String) -> Result<Said, Failed> {
     loop {
-        let said = exchange(line, &[command_for(op)]).await?;
-        let Some((host, port)) = said.first().and_then(moved_to) else { return answer(op, &said) };
+        let said = exchange(line, std::slice::from_ref(&command)).await?.swap_remove(0);
+        let Some((host, port)) = moved_to(&said) else { return Ok(said) };
         line.keep();
         line.follow(host, Some(port), "")?;
     }

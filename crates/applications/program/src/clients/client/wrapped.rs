@@ -250,7 +250,7 @@ fn after_generated(text: &str) -> Option<&str> {
 }
 
 /// Whether a text such as `Key not found` or `NOT_FOUND` is about the key, and not about the leader.
-fn says_missing(text: &str) -> bool {
+pub(super) fn says_missing(text: &str) -> bool {
     let letters: String = text.chars().filter(char::is_ascii_alphabetic).map(|it| it.to_ascii_lowercase()).collect();
     MISSING.iter().any(|words| letters.contains(words)) && !letters.contains("leader")
 }

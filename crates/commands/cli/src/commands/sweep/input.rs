@@ -14,10 +14,11 @@ use crate::terminal::error::CliError;
 use crate::terminal::exit::Exit;
 use crate::terminal::interrupt;
 use crate::terminal::shell::quote;
+use seedstorm_application::settings::FaultLevel;
 use seedstorm_application::spec::PROTOCOL;
 use seedstorm_base::json;
 use seedstorm_base::rng::Seed;
-use seedstorm_campaign::application_grid::{is_application, with_variables_of};
+use seedstorm_campaign::application_grid::{has_cluster_level, is_application, with_variables_of};
 use seedstorm_campaign::campaign::Job;
 use seedstorm_campaign::runner::Runner;
 use seedstorm_campaign::shipped;
@@ -48,6 +49,12 @@ impl Args {
         let axes = self.axes();
         let first: Vec<_> = axes.iter().map(|axis| &axis.points[0].set).collect();
         let mut design = with_variables_of(&first, || self.load(&|note| console.print_note(note)))?;
+        if has_cluster_level(&design.scenario) {
+            design.scenario["params"]["fault_level"] = json::to_value(&FaultLevel::None);
+            console.print_note(
+                "the cells have only the faults that you vary or state, and not those of the level cluster",
+            );
+        }
         if is_application(&design.scenario) {
             self.complete_application(&mut design, runners, console)?;
         } else {

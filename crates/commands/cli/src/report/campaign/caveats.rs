@@ -38,6 +38,9 @@ pub(super) fn add_notes(out: &mut TextReport, scenarios: &[ScenarioResults]) {
             let text = format!("{file}{} of the guided search had no verdict; the first: {why}", branch_count(*count));
             out.row_in(TextStyle::Warning, "note", &text);
         }
+        for (label, text) in super::store::limits(scenario) {
+            out.row(label, &format!("{file}{text}"));
+        }
         scenario.gives_up.iter().for_each(|text| out.row_in(TextStyle::Aside, "note", &format!("{file}{text}")));
         scenario.slowdowns.iter().for_each(|why| out.row_in(TextStyle::Aside, "note", &format!("{file}{why}")));
     }

@@ -13,11 +13,11 @@ use seedstorm_model::failure::REASON;
 use seedstorm_oracle::label::Label;
 use seedstorm_oracle::results::Gap;
 
-use super::calls;
 use super::caveats::warning_text;
 use super::entry::{Content, Entry, Kind, Section, Subject};
 use super::failed_tests::{self, Failing};
 use super::text::{has_answers, how_often, proven};
+use super::{calls, store};
 use crate::report::run::message;
 use crate::report::run::verdict::{subtitle, with_names};
 use crate::report::terminal::{clipped, count, plural, without_colours};
@@ -59,6 +59,7 @@ pub(super) fn of_scenario(scenario: &ScenarioResults) -> Vec<Entry<'_>> {
     let mut add = |kind, texts: Vec<String>| all.extend(texts.iter().map(|text| Entry::remark(kind, text)));
     add(Kind::Caveat, tally.warnings.iter().map(|it| warning_text(it, scenario)).collect());
     add(Kind::Note, failed_tests::skip_notes(scenario));
+    add(Kind::Note, store::limits(scenario).iter().map(|(label, text)| format!("{label}: {text}")).collect());
     add(Kind::Outdated, scenario.outdated_entries());
     // Without any service, there would be no call to break even if the tests reached the application over the network.
     let helps = |gap: &&Gap| **gap != Gap::InProcess || scenario.node_names.len() != 1;
@@ -126,6 +127,7 @@ pub(super) fn of_finding<'a>(finding: &'a Finding, scenario: &'a ScenarioResults
         add_disturbance(&mut entry, finding);
         return entry;
     }
+    store::advice(finding, scenario).into_iter().for_each(|advice| entry.add_text("advice", advice));
     kept.iter().for_each(|kept| add_artifacts(&mut entry, kept));
     if let Some(model) = &scenario.explored {
         return Entry { steps: &model.story, seeds: &[], ..entry };

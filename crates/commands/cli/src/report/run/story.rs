@@ -5,10 +5,10 @@ use super::excerpt::format_instant;
 use super::message;
 use crate::report::terminal::{clipped, count, plural, short_duration};
 use seedstorm_account::difference::{Cause, Difference, FaultStory, Story, StoryLine};
-use seedstorm_account::{Entry, Kind};
+use seedstorm_account::{Entry, Impact, Kind};
 use seedstorm_base::ids::{NodeId, NodeNames};
 use seedstorm_base::time::Span;
-use seedstorm_campaign::campaign::answer::{Answer, AnswerLine, LineKind, SERVICE_ENDED};
+use seedstorm_campaign::campaign::answer::{Answer, AnswerLine, LineKind, Needs, SERVICE_ENDED};
 use seedstorm_campaign::diagnosis::Diagnosis;
 use seedstorm_kernel::sim::Outcome;
 use seedstorm_model::process::capture::{Survival, UnsyncedChange};
@@ -100,7 +100,7 @@ pub(crate) fn answer(diagnosis: &Diagnosis, outcome: &Outcome, names: &NodeNames
     if let (SERVICE_ENDED, [node, ..]) = (&*answer.title, &violation.evidence.nodes[..]) {
         answer.title = format!("{} has ended", names.of(*node));
     }
-    answer.cause = telling.cause();
+    (answer.cause, answer.needs) = (telling.cause(), telling.needs());
     if Rule::ALL.iter().any(|rule| rule.name() == violation.property) {
         message::take_fault_as_cause(&mut answer);
     }
@@ -193,6 +193,17 @@ impl Telling<'_> {
                 let faults = plural(self.story.all_faults as u64, "fault");
                 format!("not known; {faults} had taken effect, and `shrink` finds those that are needed")
             }
+        }
+    }
+
+    fn needs(&self) -> Option<Needs> {
+        let blamed = || self.story.faults().iter().filter_map(|fault| self.entry(fault.index).impact.as_deref());
+        match self.story.cause {
+            Cause::AlwaysFails { .. } | Cause::Race => Some(Needs::NoFault),
+            Cause::Faults { .. } if !blamed().all(|impact| impact.stops_nodes) => None,
+            Cause::Faults { .. } if blamed().any(Impact::has_lost_data) => Some(Needs::PowerFailures),
+            Cause::Faults { .. } => Some(Needs::Restarts),
+            Cause::FaultPoints | Cause::Unknown => None,
         }
     }
 

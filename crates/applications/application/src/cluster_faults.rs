@@ -1,0 +1,138 @@
+//! The faults of the level `cluster`, for replicated stores.
+//!
+//! They last long enough for the other nodes to elect a leader and to accept writes. With all kinds at once, a store
+//! would hardly ever have a quorum, and a node that cannot restart would end every run. So the seeds take turns among
+//! mixtures of a few kinds.
+
+use seedstorm_base::ids::NodeSet;
+use seedstorm_base::json;
+use seedstorm_base::rng::{RandomSource, Seed};
+use seedstorm_kernel::scenario::{Scenario, ScenarioError, parse_settings};
+use seedstorm_model::fault::FaultPlan;
+use serde_json::{Value, json};
+
+use crate::presets::{aim, is_exposed};
+use crate::settings::FaultLevel;
+use crate::spec::{Application, Role};
+use crate::stored;
+
+/// How many mixtures there are.
+const MIXTURES: u64 = 7;
+/// In one of this many runs, partitions also cut the links of the clients.
+const CUTS_CLIENTS_EVERY: u64 = 5;
+
+/// The faults of a mixture. `victim` is the target of those that strike one node again and again.
+fn mixture(number: u64, victim: &Value) -> Value {
+    let shapes = ["isolate", "isolate", "isolate", "isolate", "halves", "one_way", "bridge", "link"];
+    let partition = |every: &str| json!({ "every": every, "lasts": ["1s", "4s"], "shapes": shapes });
+    let stop = |every: &str, longest: &str| json!({ "every": every, "down": ["0ms", longest] });
+    match number {
+        // A leader that is cut off goes on serving, and its log diverges.
+        0 => json!({ "partition": partition("500ms") }),
+        // What no node has synced is lost.
+        1 => json!({ "power": stop("3s", "500ms"), "crash": stop("3s", "1s") }),
+        // A leader wakes up, and does not know that it was deposed.
+        2 => json!({ "pause": { "every": "500ms", "lasts": ["1s", "8s"] }, "partition": partition("10s") }),
+        // A node forgets its term, its vote or its log while it is a part of a bare majority.
+        3 => json!({ "kill": stop("1s", "500ms"), "partition": partition("1500ms") }),
+        4 => json!({ "crash": stop("1s", "500ms"), "partition": partition("1500ms") }),
+        // A node falls behind, gets a snapshot, and restarts from it.
+        5 => json!({
+            "kill": { "every": "2s", "down": ["0ms", "4s"], "who": victim },
+            "power": stop("12s", "500ms"),
+        }),
+        _ => json!({
+            "partition": partition("3s"),
+            "pause": { "every": "6s", "lasts": ["1s", "4s"] },
+            "kill": stop("4s", "2s"),
+            "power": stop("8s", "500ms"),
+        }),
+    }
+}
+
+/// Replaces the level `cluster` with the faults of this seed. Returns whether the scenario has changed.
+///
+/// # Errors
+/// A setting is invalid.
+pub fn narrow(scenario: &mut Scenario, seed: Seed) -> Result<bool, ScenarioError> {
+    let mut level = None;
+    stored::edit(&mut scenario.params, |it| level = it.fault_level.take_if(|level| *level == FaultLevel::Cluster))?;
+    if level.is_none() {
+        return Ok(false);
+    }
+    let application = Application::of(scenario)?;
+    let killable: Vec<u32> =
+        application.services.iter().filter(|it| is_exposed(it, "kill")).map(|it| it.node.0).collect();
+    let victim = json!((seed.0 / MIXTURES).checked_rem(killable.len() as u64).map(|place| killable[place as usize]));
+    let aimed = |turn: u64| {
+        let Value::Object(mut kinds) = mixture((seed.0 % MIXTURES + turn) % MIXTURES, &victim) else { return None };
+        kinds.retain(|_, spec| spec.get("who") != Some(&Value::Null));
+        aim(&mut kinds, &application);
+        Some(kinds).filter(|kinds| !kinds.is_empty())
+    };
+    // If the servers are exempt from all kinds of a mixture, the next one takes its turn.
+    let mut kinds = (0..MIXTURES).find_map(aimed).unwrap_or_default();
+    let servers = application.first_of_groups().filter(|it| it.role == Role::Server && is_exposed(it, "partition"));
+    if let Some(partition) = kinds.get_mut("partition") {
+        partition["who"] = json!({ "group": servers.map(|it| &it.group).collect::<Vec<_>>() });
+    }
+    if let Value::Object(stated) = json::to_value(&scenario.faults) {
+        kinds.extend(stated);
+    }
+    scenario.faults = parse_settings(&Value::Object(kinds), "faults")?;
+    Ok(true)
+}
+
+/// In most plans, takes the clients of a store out of its random partitions, so that they reach an isolated node.
+pub fn spare_clients(plan: &mut FaultPlan, application: &Application) {
+    if plan.entry_rng("clients").stream().below(CUTS_CLIENTS_EVERY) == 0 {
+        return;
+    }
+    let clients: NodeSet =
+        application.services.iter().filter(|it| it.role == Role::Clients).map(|it| it.node).collect();
+    plan.timeline.retain_mut(|entry| {
+        let Some(links) = entry.kind.links_mut().filter(|links| !links.cut.is_empty()) else { return true };
+        for cut in &mut links.cut {
+            (cut.from, cut.to) = (cut.from.without(&clients), cut.to.without(&clients));
+        }
+        links.cut.retain(|cut| !cut.from.is_empty() && !cut.to.is_empty());
+        !links.cut.is_empty()
+    });
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    /// The kinds of fault that each of the first seeds gets.
+    fn kinds(exempt: &[&str]) -> Vec<BTreeSet<&'static str>> {
+        let stated = json!({
+            "seedstorm": 1, "protocol": "program", "nodes": { "a": 1, "b": 1, "c": 1 },
+            "params": { "fault_level": "cluster", "exempt": exempt },
+        });
+        let of_seed = |seed| {
+            let mut scenario: Scenario = json::from_value(&stated).unwrap();
+            assert!(narrow(&mut scenario, Seed(seed)).unwrap() && !narrow(&mut scenario, Seed(seed)).unwrap());
+            scenario.faults.kinds().map(|kind| kind.name()).collect()
+        };
+        (0..MIXTURES).map(of_seed).collect()
+    }
+
+    #[test]
+    fn the_first_seeds_have_all_kinds_and_some_restart_no_node() {
+        let all = kinds(&[]);
+        assert_eq!(all[..4].iter().flatten().collect::<BTreeSet<_>>().len(), 5);
+        assert!(all.contains(&BTreeSet::from(["partition", "pause"])));
+    }
+
+    #[test]
+    fn every_seed_has_faults_although_some_kinds_are_left_out() {
+        for (exempt, absent) in
+            [(&["crash", "power"][..], &["crash", "power"][..]), (&["kill"], &["crash", "kill", "power"])]
+        {
+            assert!(kinds(exempt).iter().all(|it| !it.is_empty() && absent.iter().all(|kind| !it.contains(kind))));
+        }
+    }
+}

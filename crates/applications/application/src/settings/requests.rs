@@ -1,0 +1,164 @@
+//! The requests of a store, as its author would type them.
+
+use seedstorm_model::protocol::ParamError;
+use serde::{Deserialize, Serialize};
+
+use super::{ClientKind, Settings};
+
+/// A request that begins with a method and a path is sent by HTTP, and one that begins with another word in capitals by
+/// the Redis protocol. Anything else is a command, in which `{host}` and `{port}` name a server.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields, default)]
+pub struct StoreRequests {
+    /// The request that sets `{key}` to `{value}`, such as `PUT /kv/{key} {value}`.
+    pub put: String,
+    /// The request that reads `{key}`, such as `GET /kv/{key}`.
+    pub get: String,
+    /// The request that sets `{key}` to `{new}` if its value is `{old}`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cas: Option<String>,
+}
+
+/// How a request is sent.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RequestKind {
+    /// By HTTP.
+    Http,
+    /// By the Redis protocol.
+    Redis,
+    /// By running a command.
+    Command,
+}
+
+impl RequestKind {
+    /// The kind of a request, by its first two words.
+    #[must_use]
+    pub fn of(request: &str) -> Self {
+        let mut words = request.split_whitespace();
+        let (first, second) = (words.next().unwrap_or_default(), words.next().unwrap_or_default());
+        let is_name =
+            first.chars().all(|char| char.is_ascii_uppercase() || char.is_ascii_digit() || "._".contains(char));
+        if !is_name || !first.starts_with(|char: char| char.is_ascii_uppercase()) {
+            Self::Command
+        } else if second.starts_with('/') && ["GET", "PUT", "POST", "PATCH"].contains(&first) {
+            Self::Http
+        } else {
+            Self::Redis
+        }
+    }
+
+    const fn name(self) -> &'static str {
+        match self {
+            Self::Http => "an HTTP request",
+            Self::Redis => "a Redis command",
+            Self::Command => "a command line",
+        }
+    }
+}
+
+/// The words that run a command line. One that uses more of the shell than its quotes is given to `sh -c`.
+#[must_use]
+pub fn command_words(line: &str) -> Vec<String> {
+    let has_syntax = line.contains(['|', '&', ';', '<', '>', '(', '$', '`', '*', '~', '\n']);
+    let is_program = |word: &String| !word.contains('=') && word != "exec";
+    let words = shlex::split(line).filter(|words| !has_syntax && words.first().is_some_and(is_program));
+    words.unwrap_or_else(|| ["sh", "-c", line].map(str::to_owned).into())
+}
+
+impl StoreRequests {
+    /// How these requests are sent.
+    #[must_use]
+    pub fn kind(&self) -> RequestKind {
+        RequestKind::of(&self.put)
+    }
+
+    /// The requests, each with the name of its field.
+    pub fn all(&self) -> impl Iterator<Item = (&'static str, &str)> {
+        let cas = self.cas.as_deref().map(|cas| ("cas", cas));
+        [("put", self.put.as_str()), ("get", self.get.as_str())].into_iter().chain(cas)
+    }
+
+    /// Checks the placeholders and the kinds of the requests.
+    ///
+    /// # Errors
+    /// A request is invalid. The error has the path of its field under `params`.
+    pub fn check(&self) -> Result<(), ParamError> {
+        for (field, request) in self.all() {
+            let error = |message: String| Err(ParamError::new(&format!("client.requests.{field}"), message));
+            let (needed, example): (&[&str], _) = match field {
+                "put" => (&["{key}", "{value}"], "PUT /kv/{key} {value}"),
+                "get" => (&["{key}"], "GET /kv/{key}"),
+                _ => (&["{key}", "{old}", "{new}"], "PUT /kv/{key}?if={old} {new}"),
+            };
+            let kind = RequestKind::of(request);
+            if let Some(absent) = needed.iter().find(|name| !request.contains(**name)) {
+                return error(format!("the request lacks {absent}; write one such as '{example}'"));
+            }
+            if let Some(stray) =
+                ["{value}", "{old}", "{new}"].iter().find(|it| request.contains(**it) && !needed.contains(it))
+            {
+                return error(format!("this request has no {stray}; use only {}", needed.join(", ")));
+            }
+            if kind == RequestKind::Redis && request.split_whitespace().nth(1).is_some_and(|it| it.contains("://")) {
+                return error(format!("leave out the scheme and the host, as in '{example}'"));
+            }
+            if kind != self.kind() {
+                return error(format!("this is {}, but the put is {}; use one kind", kind.name(), self.kind().name()));
+            }
+            if kind != RequestKind::Http && shlex::split(request).is_none() {
+                return error("a quotation mark is not closed".to_owned());
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Settings {
+    /// The requests of the client `requests`, if that is the client.
+    #[must_use]
+    pub fn store_requests(&self) -> Option<&StoreRequests> {
+        if let ClientKind::Requests(requests) = &self.client { Some(requests) } else { None }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_first_words_tell_the_kind_of_a_request() {
+        for (request, kind) in [
+            ("GET /kv/{key}", RequestKind::Http),
+            ("GET {key}", RequestKind::Redis),
+            ("KV.SET /{key} {value}", RequestKind::Redis),
+            ("./ctl get {key}", RequestKind::Command),
+            ("API=3 ctl get {key}", RequestKind::Command),
+        ] {
+            assert_eq!(RequestKind::of(request), kind, "{request}");
+        }
+    }
+
+    #[test]
+    fn only_shell_syntax_needs_a_shell() {
+        assert_eq!(command_words("./db --name 'a b'"), ["./db", "--name", "a b"]);
+        for line in ["A=1 ./db", "exec ./db", "./db --port $PORT", "cd a && ./db", "./db > log"] {
+            assert_eq!(command_words(line), ["sh", "-c", line]);
+        }
+    }
+
+    #[test]
+    fn a_wrong_request_is_named_with_its_remedy() {
+        for (put, get, field, why) in [
+            ("PUT /{key}", "GET /{key}", "put", "lacks {value}"),
+            ("PUT /{key} {value}", "GET /", "get", "lacks {key}"),
+            ("PUT /{key} {value}", "GET /{key}/{value}", "get", "has no {value}"),
+            ("PUT http://db/{key} {value}", "GET /{key}", "put", "leave out the scheme"),
+            ("PUT /{key} {value}", "ctl get {key}", "get", "use one kind"),
+            ("ctl '{key} {value}", "ctl {key}", "put", "not closed"),
+        ] {
+            let error = StoreRequests { put: put.into(), get: get.into(), cas: None }.check().unwrap_err();
+            assert!(error.field.ends_with(field) && error.message.contains(why), "{put}: {}", error.message);
+        }
+    }
+}

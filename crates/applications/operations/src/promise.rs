@@ -1,0 +1,179 @@
+//! The workload that tests the promise of a replicated store.
+//!
+//! A key that is overwritten all the time hides a lost write, and one that a snapshot should have kept. So some keys
+//! are written only once. After the faults, each client waits until the store accepts a write again, and then reads the
+//! keys whose writes were acknowledged.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use seedstorm_base::ids::{ClientId, OpId};
+use seedstorm_base::rng::RandomSource;
+use seedstorm_base::time::Span;
+use seedstorm_kv::kv::{Answer, Key, Kv, Op, Reply, Value};
+use serde::{Deserialize, Serialize};
+
+use crate::params::Params;
+
+/// What a replicated store promises its clients.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(rename_all = "snake_case")]
+pub enum Promise {
+    /// The store behaves like a single copy of the data.
+    Linearizable,
+    /// Reads may be stale, but no acknowledged write is lost.
+    Durable,
+}
+
+/// The keys that are written only once begin here, or above those that all clients share.
+const FIRST_OWN_KEY: u32 = 100;
+/// With the promise `linearizable`, one in this many operations writes such a key.
+const OWN_KEY_EVERY: u64 = 8;
+/// The numbers of final operations begin here.
+const FIRST_FINAL: u64 = 90_000;
+/// How long a client waits before it repeats a final operation.
+const RETRY_AFTER: Span = Span::ms(500);
+
+/// How far a client has got after the faults.
+#[derive(Clone, Debug, Default)]
+struct Finale {
+    /// The keys whose writes by this client were acknowledged, and that it has yet to read.
+    unread: BTreeSet<Key>,
+    has_begun: bool,
+    has_written: bool,
+    /// The final operation that has not succeeded yet.
+    pending: Option<Op>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct PromiseLoad {
+    promise: Promise,
+    shared: Kv,
+    first_own_key: u32,
+    clients: u64,
+    /// The value that each key was last known to have, so that a compare-and-set often succeeds.
+    latest: BTreeMap<Key, Value>,
+    finales: BTreeMap<ClientId, Finale>,
+}
+
+/// The value that an operation writes. It is unique, and has only letters and digits.
+fn value_of(client: ClientId, n: u64) -> Value {
+    format!("v{}n{n:05}", client.0).into()
+}
+
+impl PromiseLoad {
+    pub(crate) fn of(params: &Params) -> Option<Self> {
+        Some(Self {
+            promise: params.promise.filter(|_| params.operations.is_empty())?,
+            shared: Kv::new(&params.of_store()),
+            first_own_key: FIRST_OWN_KEY.max(params.keys),
+            clients: params.clients.into(),
+            latest: BTreeMap::new(),
+            finales: BTreeMap::new(),
+        })
+    }
+
+    pub(crate) fn why_unused(&self, field: &str) -> Option<&'static str> {
+        let is_of_shared_keys = ["keys", "reads", "writes", "appends", "cas"].contains(&field);
+        (is_of_shared_keys && self.promise == Promise::Durable).then_some("each operation writes a key of its own")
+    }
+
+    fn own_write(&self, client: ClientId, n: u64) -> Op {
+        let number = u64::from(self.first_own_key) + n * self.clients + u64::from(client.0);
+        Op::Put(Key(u32::try_from(number).unwrap_or(self.first_own_key)), value_of(client, n))
+    }
+
+    pub(crate) fn op(&self, client: ClientId, n: u64, rng: &mut dyn RandomSource) -> Op {
+        if self.promise == Promise::Durable || rng.below(OWN_KEY_EVERY) == 0 {
+            return self.own_write(client, n);
+        }
+        let new = value_of(client, n);
+        match self.shared.draw(client, n, rng) {
+            Op::Get(key) => Op::Get(key),
+            Op::Cas { key, .. } if self.latest.contains_key(&key) => {
+                Op::Cas { key, old: self.latest[&key].clone(), new }
+            }
+            Op::Append(key, _) => Op::Append(key, new),
+            other => Op::Put(other.key(), new),
+        }
+    }
+
+    pub(crate) fn on_reply(&mut self, id: OpId, op: &Op, reply: &Reply) {
+        let Reply::Answer(answer) = reply else { return };
+        let finale = self.finales.entry(id.client).or_default();
+        let is_final = finale.pending.take_if(|pending| pending == op).is_some();
+        match (op, answer) {
+            (Op::Put(..), _) if is_final => finale.has_written = true,
+            (Op::Get(key), _) if is_final => _ = finale.unread.remove(key),
+            (Op::Put(key, value), _) | (Op::Cas { key, new: value, .. }, Answer::Swapped) => {
+                finale.unread.insert(*key);
+                self.latest.insert(*key, value.clone());
+            }
+            (Op::Get(key), Answer::Value(Some(value))) => _ = self.latest.insert(*key, value.clone()),
+            _ => {}
+        }
+    }
+
+    /// The `n`-th final operation of a client, and how long it waits before that.
+    pub(crate) fn final_op(&mut self, client: ClientId, n: u64) -> Option<(Span, Op)> {
+        let write = self.own_write(client, FIRST_FINAL + n);
+        let finale = self.finales.entry(client).or_default();
+        let is_first = !std::mem::replace(&mut finale.has_begun, true);
+        let wait = if is_first || finale.pending.is_some() { RETRY_AFTER } else { Span::ZERO };
+        finale.pending = if finale.has_written { finale.unread.first().copied().map(Op::Get) } else { Some(write) };
+        Some((wait, finale.pending.clone()?))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use seedstorm_base::rng::{RngKey, Seed};
+
+    use super::*;
+
+    const CLIENT: ClientId = ClientId(1);
+    const ID: OpId = OpId { client: CLIENT, n: 0 };
+
+    fn load(promise: Promise) -> PromiseLoad {
+        PromiseLoad::of(&Params { promise: Some(promise), clients: 3, appends: 0, ..Params::default() }).unwrap()
+    }
+
+    fn draw(load: &PromiseLoad, client: u32, n: u64) -> Op {
+        load.op(ClientId(client), n, &mut RngKey::new(Seed(n)).fold_in(client.into()).stream())
+    }
+
+    #[test]
+    fn a_durable_store_gets_each_key_once() {
+        let load = load(Promise::Durable);
+        let ops: Vec<Op> =
+            (0..3).flat_map(|client| (0..50).map(move |n| (client, n))).map(|(c, n)| draw(&load, c, n)).collect();
+        assert!(ops.iter().all(|op| matches!(op, Op::Put(..))));
+        assert_eq!(ops.iter().map(Op::key).collect::<BTreeSet<_>>().len(), ops.len());
+    }
+
+    #[test]
+    fn a_client_writes_again_and_then_reads_its_acknowledged_keys() {
+        let mut load = load(Promise::Durable);
+        let [acknowledged, unknown] = [0, 1].map(|n| draw(&load, CLIENT.0, n));
+        load.on_reply(ID, &acknowledged, &Reply::Answer(Answer::Done));
+        load.on_reply(ID, &unknown, &Reply::Unknown);
+        let mut finals = Vec::new();
+        for (n, succeeds) in (0..).zip([false, true, false, true]) {
+            let (wait, op) = load.final_op(CLIENT, n).unwrap();
+            load.on_reply(ID, &op, &if succeeds { Reply::Answer(Answer::Done) } else { Reply::Busy });
+            finals.push((wait > Span::ZERO, op.is_read().then(|| op.key())));
+        }
+        let key = Some(acknowledged.key());
+        assert_eq!(finals, [(true, None), (true, None), (false, key), (true, key)]);
+        assert_eq!(load.final_op(CLIENT, 4), None);
+    }
+
+    #[test]
+    fn a_compare_and_set_expects_the_latest_value() {
+        let mut load = load(Promise::Linearizable);
+        load.on_reply(ID, &Op::Put(Key(0), "known".into()), &Reply::Answer(Answer::Done));
+        let swaps = (0..500).map(|n| draw(&load, 0, n)).filter(|op| matches!(op, Op::Cas { .. }));
+        let expected: BTreeSet<String> = swaps.map(|op| op.to_string()[..12].to_owned()).collect();
+        assert_eq!(Vec::from_iter(expected), ["cas k0 known"]);
+    }
+}

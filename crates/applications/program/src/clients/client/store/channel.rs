@@ -1,0 +1,190 @@
+//! Sends one request to one server of a store, in whichever way its requests are written.
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
+use std::future::poll_fn;
+use std::pin::pin;
+use std::rc::Rc;
+use std::task::Poll;
+
+use seedstorm_application::secrets::Secrets;
+use seedstorm_application::settings::{RequestKind, StoreRequests, command_words};
+use seedstorm_base::ids::NodeId;
+use seedstorm_base::rng::{RandomSource, RngKey, Seed, Stream};
+use seedstorm_base::time::Span;
+use seedstorm_operations::excerpt;
+
+use super::answers::{Response, Status, abridged};
+use super::processes::Processes;
+use crate::clients::client::line::{Line, Network};
+use crate::clients::client::redis::Said;
+use crate::clients::client::{Failed, fill, http, redis};
+
+/// A server, and how clients reach it.
+pub(crate) struct Endpoint {
+    pub(crate) node: NodeId,
+    pub(crate) name: String,
+    pub(crate) host: String,
+    pub(crate) port: u16,
+}
+
+pub(super) enum Transport {
+    Sockets(Rc<Network>),
+    Commands(Rc<Processes>),
+}
+
+/// A request with the words for its placeholders.
+#[derive(Clone, Copy)]
+pub(super) enum Request<'a> {
+    Get { key: &'a str },
+    Put { key: &'a str, value: &'a str },
+    Cas { key: &'a str, old: &'a str, new: &'a str },
+}
+
+/// Why a request has no answer.
+pub(super) struct NoAnswer {
+    /// Whether it may have reached a server that carries it out.
+    pub(super) may_have_effect: bool,
+    pub(super) why: String,
+}
+
+pub(super) struct Channel {
+    pub(super) requests: StoreRequests,
+    pub(super) servers: Vec<Endpoint>,
+    pub(super) transport: Transport,
+    pub(super) secrets: Secrets,
+    /// The time of the present turn, and the earliest one that a request waits for.
+    pub(super) now: Cell<u64>,
+    pub(super) wakes_at: Cell<Option<u64>>,
+}
+
+/// The random numbers of one operation.
+pub(super) struct Draws(pub(super) RefCell<Stream>);
+
+impl Draws {
+    pub(super) fn below(&self, count: usize) -> usize {
+        self.0.borrow_mut().below(count as u64) as usize
+    }
+
+    fn stream(&self) -> Stream {
+        RngKey::new(Seed(self.0.borrow_mut().next())).stream()
+    }
+}
+
+fn text_of(said: Said) -> String {
+    match said {
+        Said::Status(text) | Said::Error(text) | Said::Text(Some(text)) => text,
+        Said::Number(number) => number.to_string(),
+        Said::Text(None) => "(nil)".to_owned(),
+        Said::List(items) => items.into_iter().map(text_of).collect::<Vec<_>>().join(" "),
+    }
+}
+
+/// The headers that `curl` would send with a request. A body in JSON gets that type.
+fn headers(request: &str, server: &Endpoint) -> BTreeMap<String, String> {
+    let body = request.splitn(3, ' ').nth(2).map(str::trim_start);
+    let is_json = |body: &str| serde_json::from_str::<serde_json::Value>(body).is_ok();
+    let kind = body.map(|body| if is_json(body) { "application/json" } else { "application/x-www-form-urlencoded" });
+    let usual = [("Host", format!("{}:{}", server.host, server.port)), ("Accept", "*/*".to_owned())];
+    let all = usual.into_iter().chain(kind.map(|kind| ("Content-Type", kind.to_owned())));
+    all.map(|(name, value)| (name.to_owned(), value)).collect()
+}
+
+impl Channel {
+    /// The field of a request, and its text for the server at this place.
+    fn text(&self, request: Request<'_>, place: usize) -> (&'static str, String) {
+        let (field, template, words) = match request {
+            Request::Get { key } => ("get", self.requests.get.as_str(), vec![("{key}", key)]),
+            Request::Put { key, value } => {
+                ("put", self.requests.put.as_str(), vec![("{key}", key), ("{value}", value)])
+            }
+            Request::Cas { key, old, new } => (
+                "cas",
+                self.requests.cas.as_deref().unwrap_or_default(),
+                vec![("{key}", key), ("{old}", old), ("{new}", new)],
+            ),
+        };
+        let Endpoint { host, port, .. } = &self.servers[place];
+        let words = words.into_iter().map(|(name, word)| (name, word.to_owned()));
+        let words: Vec<_> = words.chain([("{host}", host.clone()), ("{port}", port.to_string())]).collect();
+        (field, fill(template.trim(), &words))
+    }
+
+    /// A request as messages show it.
+    pub(super) fn show(&self, request: Request<'_>, place: usize) -> String {
+        self.secrets.mask(&abridged(&self.text(request, place).1))
+    }
+
+    /// The same for its result.
+    pub(super) fn show_result(&self, result: &Result<Response, NoAnswer>) -> String {
+        excerpt(&self.secrets.mask(&result.as_ref().map_or_else(|none| none.why.clone(), Response::to_string)))
+    }
+
+    fn has_come(&self, at: u64) -> bool {
+        if at > self.now.get() {
+            self.wakes_at.set(Some(self.wakes_at.get().map_or(at, |known| known.min(at))));
+        }
+        at <= self.now.get()
+    }
+
+    pub(super) async fn sleep(&self, span: Span) {
+        let end = self.now.get() + span.0;
+        poll_fn(|_| if self.has_come(end) { Poll::Ready(()) } else { Poll::Pending }).await;
+    }
+
+    /// Sends a request to the server at this place, and waits for its answer for at most `patience`.
+    pub(super) async fn ask(
+        &self,
+        request: Request<'_>,
+        place: usize,
+        patience: Span,
+        draws: &Draws,
+    ) -> Result<Response, NoAnswer> {
+        let (end, mut exchange) = (self.now.get() + patience.0, pin!(self.exchange(request, place, draws)));
+        poll_fn(|context| match exchange.as_mut().poll(context) {
+            Poll::Pending if self.has_come(end) => {
+                Poll::Ready(Err(NoAnswer { may_have_effect: true, why: format!("no answer within {patience}") }))
+            }
+            progress => progress,
+        })
+        .await
+    }
+
+    async fn exchange(&self, request: Request<'_>, place: usize, draws: &Draws) -> Result<Response, NoAnswer> {
+        let ((field, text), server) = (self.text(request, place), &self.servers[place]);
+        match &self.transport {
+            Transport::Commands(processes) => {
+                let (exit, body) = processes.run(field, command_words(&text).split_off(1)).await;
+                Ok(Response { server: server.node, status: Status::Command(exit), body })
+            }
+            Transport::Sockets(network) => {
+                let result = self.send(&text, (network, server), draws.stream()).await;
+                let (why, _) = (network.errors.take().pop().map(|(_, why)| why), network.redirected.take());
+                result.map_err(|failed| NoAnswer {
+                    may_have_effect: failed != Failed::Busy,
+                    why: why.unwrap_or_else(|| "the connection ended without a valid answer".to_owned()),
+                })
+            }
+        }
+    }
+
+    async fn send(
+        &self,
+        text: &str,
+        (network, server): (&Rc<Network>, &Endpoint),
+        random: Stream,
+    ) -> Result<Response, Failed> {
+        let mut line = Line::open(network, (server.node, server.port), random)?;
+        let (status, body) = if self.requests.kind() == RequestKind::Http {
+            let response = http::exchange(&mut line, text, &headers(text, server)).await?;
+            (Status::Http(response.status), String::from_utf8_lossy(&response.body).into_owned())
+        } else {
+            let words = shlex::split(text).unwrap_or_default();
+            let said =
+                redis::follow(&mut line, redis::command(&Vec::from_iter(words.iter().map(String::as_str)))).await?;
+            line.keep();
+            (Status::Redis { is_error: matches!(said, Said::Error(_)) }, text_of(said))
+        };
+        Ok(Response { server: line.server(), status, body })
+    }
+}

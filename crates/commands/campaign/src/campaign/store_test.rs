@@ -1,0 +1,30 @@
+//! What the test of a replicated store looks at, so that its verdict can say what it does not.
+
+use seedstorm_application::spec::PROTOCOL;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+/// The test of a store by the client `requests`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StoreTest {
+    /// Whether it checks that reads are not stale.
+    pub checks_reads: bool,
+    /// Whether it has a request for compare-and-set.
+    pub has_cas: bool,
+    /// The kinds of fault that it leaves out.
+    pub exempt: Vec<String>,
+}
+
+impl StoreTest {
+    /// The test that the JSON of a scenario states, if it is one of a store.
+    #[must_use]
+    pub fn of(scenario: &Value) -> Option<Self> {
+        let params = &scenario["params"];
+        let requests = params["client"].get("requests").filter(|_| scenario["protocol"] == PROTOCOL)?;
+        Some(Self {
+            checks_reads: scenario["workload"]["promise"] != "durable",
+            has_cas: requests["cas"].is_string(),
+            exempt: serde_json::from_value(params["exempt"].clone()).unwrap_or_default(),
+        })
+    }
+}

@@ -1,0 +1,185 @@
+//! `cluster`: tests a replicated store, from the start lines of its nodes and its requests.
+
+mod nodes;
+mod ports;
+mod scenario;
+mod yaml;
+
+use std::path::PathBuf;
+use std::time::Instant;
+
+use seedstorm_application::spec::PROTOCOL;
+use seedstorm_base::rng::Seed;
+use seedstorm_campaign::campaign::Job;
+use seedstorm_campaign::runner::Runner;
+use seedstorm_kernel::activity;
+use seedstorm_kernel::runner::runner_named;
+use seedstorm_kernel::scenario::Scenario;
+
+use crate::options::ci_output::open_first_report;
+use crate::options::corpus;
+use crate::options::gate_options::GateOptions;
+use crate::pipeline::stages;
+use crate::report::campaign::text;
+use crate::terminal::console::Console;
+use crate::terminal::error::CliError;
+use crate::terminal::exit::Exit;
+use crate::terminal::interrupt;
+use crate::terminal::progress::Progress;
+use nodes::Cluster;
+
+/// Test a replicated store, from the start lines of its nodes
+///
+/// Each line of the Procfile runs unchanged, on a machine with its own disk and its own copy of the directory. All
+/// share localhost. Clients write and read keys while nodes are partitioned, paused and killed, and lose power. The
+/// command runs for at most two minutes, unless --seeds or --for is given. The exit codes are those of `gate`.
+///
+/// A request that begins with a method and a path is sent by HTTP, and one that begins with another word in capitals by
+/// the Redis protocol. Anything else is a command, in which {port} and {host} name a node. seedstorm learns the answers
+/// in a trial run.
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct Args {
+    /// A Procfile with a line such as `node0: ./store --port 7000` for each node, or a Compose file
+    #[arg(value_name = "FILE", default_value = "Procfile")]
+    file: PathBuf,
+    /// The port on which each node serves clients, in the order of the file. Without it, the command lists the ports
+    /// on which the nodes listen
+    #[arg(long, alias = "port", value_name = "PORT,…", value_delimiter = ',', value_parser = clap::value_parser!(u16).range(1..))]
+    ports: Vec<u16>,
+    /// The request that sets {key} to {value}
+    #[arg(long, value_name = "REQUEST", requires = "get")]
+    put: Option<String>,
+    /// The request that reads {key}
+    #[arg(long, value_name = "REQUEST", requires = "put")]
+    get: Option<String>,
+    /// The request that sets {key} to {new} if its value is {old}
+    #[arg(long, value_name = "REQUEST", requires = "put")]
+    cas: Option<String>,
+    /// What the store promises. `durable` allows stale reads, and checks only that no acknowledged write is lost
+    #[arg(long, value_parser = ["linearizable", "durable"], default_value = "linearizable")]
+    promise: String,
+    /// A command that initialises or joins the nodes. It runs once, on the first node, when the nodes listen; can be
+    /// repeated
+    #[arg(long, value_name = "COMMAND")]
+    setup: Vec<String>,
+    /// Leave out power failures, for a store that does not sync its files
+    #[arg(long)]
+    no_power_failures: bool,
+    /// Leave out kills and power failures, for a store that keeps its data only in memory
+    #[arg(long)]
+    no_restarts: bool,
+    /// Print the scenario after the trial run, for `gate` and `sweep`, and run no seed
+    #[arg(long, conflicts_with_all = ["set", "level", "json"])]
+    print: bool,
+    #[command(flatten, next_help_heading = "Options of `gate`")]
+    pub(crate) options: GateOptions,
+}
+
+const EXAMPLES: &str = r#"Examples:
+  seedstorm cluster Procfile --ports 7000,7001,7002 \
+    --put 'POST /kv/{key} {"value": "{value}"}' --get 'GET /kv/{key}'
+  seedstorm cluster Procfile --ports 7000,7001,7002 --put 'SET {key} {value}' --get 'GET {key}'
+  seedstorm cluster Procfile --ports 7000,7001,7002 \
+    --put './ctl --port {port} put {key} {value}' --get './ctl --port {port} get {key}'
+
+`seedstorm guide cluster` has a tutorial."#;
+
+pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
+    let (started, options) = (Instant::now(), &args.options);
+    runner_named(runners, PROTOCOL).map_err(|error| CliError::input(error.message))?;
+    args.check()?;
+    let (files, trials) = (&options.failure_args.open()?, Trials { args, runners });
+    let cluster = Cluster::read(args)?;
+    if args.ports.is_empty() || args.put.is_none() {
+        return Err(ports::advise(&trials, &cluster));
+    }
+    let (cluster, trial) = trials.first_passing(ports::assign(&trials, &cluster))?;
+    cluster.notes().iter().chain(&trial.notes).for_each(|note| console.print_note(note));
+    if args.print {
+        console.write_stdout(&cluster.scenario(args));
+        return Ok(Exit::Holds);
+    }
+    let job = &trial.job;
+    job.doubts().into_iter().chain(options.note_on_time(job)).for_each(|note| console.print_note(&note));
+    let corpus = options.corpus.as_deref().map(|folder| corpus::run(folder, (options.jobs, files), runners, console));
+    let corpus = corpus.transpose()?.unwrap_or_default();
+
+    let time = options.time.or(options.own_time(job)).map(|time| time.saturating_sub(started.elapsed()));
+    let seeds = options.seeds_of(job);
+    let progress = Progress::over(options.requested_seeds(job).map(|_| seeds.end - seeds.start));
+    let ended = stages::run(options.campaign(job, time, files), &progress);
+    progress.finish();
+    let mut results = ended?.into_results();
+    results.corpus = corpus;
+    console.print(&text::details(&results.scenarios[0], options.outputs.verbose, console.format()));
+    if options.open {
+        open_first_report(&results, console);
+    }
+    options.outputs.report(results, console)
+}
+
+impl Args {
+    fn check(&self) -> Result<(), CliError> {
+        self.options.check()?;
+        if self.options.shard.is_some() && self.options.seeds.is_none() {
+            return Err(CliError::input("--shard needs --seeds"));
+        }
+        if self.cas.is_some() && self.promise == "durable" {
+            return Err(CliError::input(
+                "--cas: --promise durable writes each key only once; remove one of these options",
+            ));
+        }
+        let checked = self.requests().map_or(Ok(()), |requests| requests.check());
+        checked.map_err(|error| {
+            CliError::input(format!("{}: {}", scenario::option_of(&error.field).unwrap_or_default(), error.message))
+        })
+    }
+}
+
+/// A trial run that has passed.
+struct Trial<'e> {
+    job: Job<'e>,
+    /// The scenario with what the trial run has found out.
+    completed: Scenario,
+    notes: Vec<String>,
+}
+
+/// Makes trial runs.
+struct Trials<'a, 'e> {
+    args: &'a Args,
+    runners: &'a [&'e dyn Runner],
+}
+
+impl<'e> Trials<'_, 'e> {
+    fn run(&self, cluster: &Cluster) -> Result<Trial<'e>, CliError> {
+        let (mut document, options) = (cluster.document(self.args)?, &self.args.options);
+        let mut notes = document.origin().map(|origin| origin.notes.clone()).unwrap_or_default();
+        if cluster.has_ports() {
+            options.faults.apply(&mut document)?;
+            notes.extend(options.settings.apply(&mut document, self.runners)?);
+        }
+        let job = Job::new(self.runners, document)?;
+        if job.missing().is_some() {
+            return Err(job.all_missing().into());
+        }
+        let prepared = activity::cancellable(Some(interrupt::stop_flag()), || job.prepare(Seed(0)));
+        if interrupt::stop_flag().load(std::sync::atomic::Ordering::Relaxed) {
+            return Err(CliError::new(Exit::Interrupted, "interrupted during the trial run"));
+        }
+        Ok(Trial { completed: prepared?.0, job, notes })
+    }
+
+    /// The first of these ways to start a cluster that passes its trial run, or else the error of the first.
+    fn first_passing(&self, clusters: Result<Vec<Cluster>, CliError>) -> Result<(Cluster, Trial<'e>), CliError> {
+        let mut errors = Vec::new();
+        for cluster in clusters? {
+            match self.run(&cluster) {
+                Ok(trial) => return Ok((cluster, trial)),
+                Err(error) if error.exit == Exit::Interrupted => return Err(error),
+                Err(error) => errors.push(error),
+            }
+        }
+        Err(errors.swap_remove(0))
+    }
+}

@@ -1,0 +1,205 @@
+//! The nodes of a Procfile or a Compose file, and the ways in which they may be meant to start.
+
+use std::collections::BTreeMap;
+use std::path::{Component, Path, PathBuf};
+
+use seedstorm_application::settings::{PublishedPort, command_words};
+use seedstorm_application::stored::project_path;
+use seedstorm_base::atomic_file::parent_directory;
+use seedstorm_base::json;
+use seedstorm_campaign::formats::{self, placed};
+use seedstorm_campaign::shipped;
+use seedstorm_compose::{self as compose, Procfile, StartLine};
+
+use super::Args;
+use crate::terminal::error::CliError;
+
+/// The directories in which every machine looks for programs.
+const SYSTEM_PATH: [&str; 6] = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
+
+/// The commands that compile a program before they run it.
+const COMPILERS: [&str; 5] = ["go run", "cargo run", "mvn ", "gradle ", "./gradlew "];
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Node {
+    pub(super) name: String,
+    /// Its entry in a Procfile.
+    pub(super) start: Option<StartLine>,
+    /// The port on which it serves clients, and its variable `PORT`.
+    pub(super) port: Option<u16>,
+    pub(super) variable: Option<u16>,
+    /// The ports that a service of a Compose file publishes, each with its own port.
+    pub(super) published: BTreeMap<u16, u16>,
+}
+
+/// How the lines of a Procfile start.
+#[derive(Clone, Debug)]
+pub(super) struct Launch {
+    pub(super) procfile: Procfile,
+    /// The directory in which they start.
+    pub(super) directory: PathBuf,
+    /// Whether each waits for the one before it.
+    pub(super) is_in_order: bool,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Cluster {
+    pub(super) file: PathBuf,
+    pub(super) nodes: Vec<Node>,
+    /// A Compose file says itself how its services start.
+    pub(super) launch: Option<Launch>,
+}
+
+fn node_of(start: &StartLine, file: &Path) -> Result<Node, CliError> {
+    let refuse = |why: String| Err(CliError::input(format!("{}:{}: {why}", file.display(), start.line)));
+    if start.name == "client" {
+        return refuse("seedstorm's clients run on a machine called client; rename this node".to_owned());
+    }
+    if let Some(compiler) = COMPILERS.iter().find(|it| start.command.starts_with(**it)) {
+        let why = "would compile the store at each start; build it first, and name its program here";
+        return refuse(format!("`{}` {why}", compiler.trim_end()));
+    }
+    // It becomes the name of a machine.
+    let prefix = if start.name.starts_with(|first: char| first.is_ascii_alphabetic()) { "" } else { "node" };
+    Ok(Node { name: format!("{prefix}{}", start.name), start: Some(start.clone()), ..Node::default() })
+}
+
+/// The words of a command line, also those between its shell operators.
+fn words_in(line: &str) -> impl Iterator<Item = &str> {
+    line.split(|char: char| char.is_whitespace() || "=;&|()<>'\"".contains(char)).filter(|word| !word.is_empty())
+}
+
+impl Cluster {
+    pub(super) fn read(args: &Args) -> Result<Self, CliError> {
+        let in_directory =
+            || Some(args.file.join("Procfile")).filter(|it| it.is_file()).or_else(|| compose::file_in(&args.file));
+        let file = args.file.is_dir().then(in_directory).flatten().unwrap_or_else(|| args.file.clone());
+        if formats::is_yaml(&file) {
+            return Self::of_compose(file, &args.options.only.services);
+        }
+        if !file.exists() {
+            let advice = "write a line such as `node0: ./store --port 7000` for each node, or name a Compose file";
+            return Err(CliError::input(format!("{}: there is no such file; {advice}", file.display())));
+        }
+        if !args.options.only.services.is_empty() {
+            return Err(CliError::input("--only needs a Compose file; in a Procfile, put a # before a line"));
+        }
+        let directory = parent_directory(&file).to_owned();
+        let procfile = Procfile::load(&file, &directory).map_err(|error| placed(error, None))?;
+        let nodes = procfile.lines.iter().map(|start| node_of(start, &file)).collect::<Result<_, _>>()?;
+        Ok(Self { file, nodes, launch: Some(Launch { procfile, directory, is_in_order: true }) })
+    }
+
+    fn of_compose(file: PathBuf, only: &[String]) -> Result<Self, CliError> {
+        if formats::has_version_line(&file) {
+            return Err(CliError::input(format!(
+                "{0}: this is a scenario; run it with `seedstorm gate {0}`",
+                file.display()
+            )));
+        }
+        let document = shipped::load_only(&file, only)?;
+        let node = |(name, settings): (&String, &serde_json::Value)| {
+            let ports: Vec<PublishedPort> = json::from_value(&settings["published_ports"]).unwrap_or_default();
+            let published = ports.iter().filter_map(|port| Some((port.published?, port.target))).collect();
+            Node { name: name.clone(), published, ..Node::default() }
+        };
+        let nodes = document.value()["params_of"].as_object().into_iter().flatten().map(node).collect();
+        Ok(Self { file, nodes, launch: None })
+    }
+
+    pub(super) fn has_ports(&self) -> bool {
+        self.nodes.iter().any(|node| node.port.is_some())
+    }
+
+    fn lines(&self) -> impl Iterator<Item = &str> + Clone {
+        self.nodes.iter().filter_map(|node| Some(node.start.as_ref()?.command.as_str()))
+    }
+
+    /// The ways in which the nodes may be meant to start, the most likely first. Runners of Procfiles differ from each
+    /// other, and from a person who types the lines into terminals.
+    pub(super) fn variants(&self) -> Vec<Self> {
+        let Some(launch) = &self.launch else { return vec![self.clone()] };
+        let with_variable = |value: &dyn Fn(usize, &Node) -> Option<u16>| {
+            let nodes =
+                self.nodes.iter().enumerate().map(|(place, it)| Node { variable: value(place, it), ..it.clone() });
+            Self { nodes: nodes.collect(), ..self.clone() }
+        };
+        let usual = |place: usize| launch.procfile.usual_port(place);
+        let is_written =
+            |node: &Node| node.port.is_some_and(|port| self.lines().any(|it| it.contains(&port.to_string())));
+        let names_variable = self.lines().any(|line| line.contains("PORT")) || launch.procfile.env.contains_key("PORT");
+        let has_usual_ports = self.nodes.iter().enumerate().all(|(place, node)| node.port == Some(usual(place)));
+        let first = with_variable(&|place, _| (names_variable || has_usual_ports).then(|| usual(place)));
+
+        let mut all = vec![first.clone()];
+        if !has_usual_ports
+            && (names_variable && self.has_ports() || !names_variable && !self.nodes.iter().all(is_written))
+        {
+            all.push(with_variable(&|place, node| node.port.or(Some(usual(place)))));
+        }
+        if project_path(&launch.directory) != "." {
+            all.push(Self { launch: Some(Launch { directory: ".".into(), ..launch.clone() }), ..first.clone() });
+        }
+        if self.nodes.len() > 1 {
+            all.push(Self { launch: Some(Launch { is_in_order: false, ..launch.clone() }), ..first });
+        }
+        all
+    }
+
+    /// Says how this variant differs from the usual one.
+    pub(super) fn notes(&self) -> Vec<String> {
+        let Some(launch) = &self.launch else { return Vec::new() };
+        let is_moved = launch.directory != parent_directory(&self.file);
+        let notes = [
+            (
+                !launch.is_in_order,
+                "the nodes start together, because the store did not come up when they started in turn",
+            ),
+            (is_moved, "the nodes start in the working directory, because they did not come up beside the Procfile"),
+        ];
+        notes.iter().filter(|(applies, _)| *applies).map(|(_, note)| (*note).to_owned()).collect()
+    }
+}
+
+impl Launch {
+    /// The directory of which each machine gets a copy. It is further up if a command names a file there.
+    pub(super) fn project(&self, lines: &[&str]) -> PathBuf {
+        let levels = |word: &str| Path::new(word).components().take_while(|part| *part == Component::ParentDir).count();
+        let existing = lines.iter().flat_map(|line| words_in(line)).filter(|word| self.directory.join(word).exists());
+        self.directory.join("../".repeat(existing.map(levels).max().unwrap_or(0))).components().collect()
+    }
+
+    /// The files that commands name by an absolute path, and that a machine would not have.
+    pub(super) fn outside_files<'a>(lines: &[&'a str]) -> Vec<&'a str> {
+        let is_of_system = |word: &&str| {
+            ["/usr", "/opt", "/bin", "/sbin", "/lib", "/dev", "/proc"].iter().any(|it| Path::new(word).starts_with(it))
+        };
+        let is_file = |word: &&str| word.starts_with('/') && Path::new(word).is_file();
+        let mut files: Vec<&str> =
+            lines.iter().flat_map(|line| words_in(line)).filter(is_file).filter(|it| !is_of_system(it)).collect();
+        files.sort_unstable();
+        files.dedup();
+        files
+    }
+}
+
+/// The directories of the user's `PATH` from which commands take a program, such as that of a virtual environment.
+/// Those in `project` are relative to it.
+pub(super) fn search_path(lines: &[&str], project: &Path) -> Vec<String> {
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let directory_of =
+        |name: &str| std::env::split_paths(&path).find(|it| !name.contains('/') && it.join(name).is_file());
+    let mut all = Vec::new();
+    for line in lines {
+        let count = if command_words(line).last().is_some_and(|script| script == line) { usize::MAX } else { 1 };
+        for directory in words_in(line).take(count).filter_map(directory_of) {
+            let within = project.canonicalize().ok().and_then(|project| directory.strip_prefix(project).ok());
+            let text = within.unwrap_or(&directory).display().to_string();
+            let text = if text.is_empty() { ".".to_owned() } else { text };
+            if !SYSTEM_PATH.contains(&text.as_str()) && !all.contains(&text) {
+                all.push(text);
+            }
+        }
+    }
+    all
+}

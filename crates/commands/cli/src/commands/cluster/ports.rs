@@ -1,0 +1,114 @@
+//! Finds out which node has which port of `--ports`, and proposes the ports if the user has given none.
+
+use seedstorm_application::spec::Application;
+
+use super::nodes::{Cluster, Node};
+use super::{Args, Trials};
+use crate::terminal::error::CliError;
+use crate::terminal::shell::{command, quote};
+
+/// How many of the ports of a node are tried.
+const MOST_TRIED: usize = 4;
+
+fn listed(ports: &[u16], separator: &str) -> String {
+    ports.iter().map(u16::to_string).collect::<Vec<_>>().join(separator)
+}
+
+impl Cluster {
+    fn with_ports(&self, port: impl Fn(usize, &Node) -> Option<u16>) -> Self {
+        let nodes = self.nodes.iter().enumerate().map(|(place, node)| Node { port: port(place, node), ..node.clone() });
+        Self { nodes: nodes.collect(), ..self.clone() }
+    }
+
+    fn describe(&self, ports: &[Vec<u16>]) -> String {
+        let line = |(node, ports): (&Node, &Vec<u16>)| match ports[..] {
+            [] => format!("\n  {} listens on no port", node.name),
+            _ => format!("\n  {} listens on {}", node.name, listed(ports, ", ")),
+        };
+        self.nodes.iter().zip(ports).map(line).collect()
+    }
+}
+
+/// Starts the nodes without clients. Returns the variant that has started, and the ports of each node.
+fn listening(trials: &Trials<'_, '_>, cluster: &Cluster) -> Result<(Cluster, Vec<Vec<u16>>), CliError> {
+    let (cluster, trial) = trials.first_passing(Ok(cluster.variants()))?;
+    let application = Application::of(&trial.completed)?;
+    let of_node =
+        |node: &Node| application.services.iter().find(|it| it.group == node.name)?.settings.wait_for_ports.clone();
+    let ports = cluster.nodes.iter().map(|node| of_node(node).unwrap_or_default()).collect();
+    Ok((cluster, ports))
+}
+
+/// The variants of a cluster with the ports of `--ports`. A node without one takes no requests, as a coordinator may.
+pub(super) fn assign(trials: &Trials<'_, '_>, cluster: &Cluster) -> Result<Vec<Cluster>, CliError> {
+    let given = &trials.args.ports;
+    if given.iter().all(|port| cluster.nodes.iter().any(|node| node.published.contains_key(port))) {
+        return Ok(vec![cluster.with_ports(|_, node| given.iter().find_map(|port| node.published.get(port)).copied())]);
+    }
+    if given.len() == cluster.nodes.len() {
+        return Ok(cluster.with_ports(|place, _| Some(given[place])).variants());
+    }
+    let (cluster, open) = listening(trials, cluster)?;
+    let refuse = |why: String| Err(CliError::input(format!("--ports: {why}:{}", cluster.describe(&open))));
+    if let Some(port) = given.iter().find(|port| open.iter().all(|ports| !ports.contains(port))) {
+        return refuse(format!("no node listens on {port}"));
+    }
+    if open.iter().any(|ports| given.iter().filter(|port| ports.contains(port)).count() > 1) {
+        return refuse(
+            "give one port for each node, and start each node in a line of its own, so that faults can separate them"
+                .to_owned(),
+        );
+    }
+    Ok(vec![cluster.with_ports(|place, _| given.iter().copied().find(|port| open[place].contains(port)))])
+}
+
+/// The command line with these ports. Requests that the user has not given are examples.
+fn command_with(args: &Args, ports: &[u16]) -> String {
+    let mut words =
+        vec!["cluster".to_owned(), quote(&args.file.to_string_lossy()), "--ports".to_owned(), listed(ports, ",")];
+    let mut option = |name: &str, value: &str| words.extend([name.to_owned(), quote(value)]);
+    option("--put", args.put.as_deref().unwrap_or("PUT /kv/{key} {value}"));
+    option("--get", args.get.as_deref().unwrap_or("GET /kv/{key}"));
+    args.cas.iter().for_each(|cas| option("--cas", cas));
+    args.setup.iter().for_each(|setup| option("--setup", setup));
+    if args.promise == "durable" {
+        option("--promise", &args.promise);
+    }
+    let flags = [(args.no_power_failures, "--no-power-failures"), (args.no_restarts, "--no-restarts")];
+    words.extend(flags.iter().filter(|(is_given, _)| *is_given).map(|(_, flag)| (*flag).to_owned()));
+    command(&words.join(" ")) + &args.options.only.suffix()
+}
+
+/// The error for a command without ports or requests. It lists the ports, and has the command to use.
+pub(super) fn advise(trials: &Trials<'_, '_>, cluster: &Cluster) -> CliError {
+    const REQUESTS: &str = "with the requests of your store in place of these examples";
+    let args = trials.args;
+    if !args.ports.is_empty() {
+        return CliError::input(format!(
+            "--put and --get are missing; run this, {REQUESTS}:\n  {}",
+            command_with(args, &args.ports)
+        ));
+    }
+    let (cluster, open) = match listening(trials, cluster) {
+        Ok(found) => found,
+        Err(error) => return error,
+    };
+    // The nodes of a store usually have their ports in the same order.
+    let column = |nth: usize| open.iter().filter_map(|ports| ports.get(nth).copied()).collect::<Vec<u16>>();
+    let works = |&nth: &usize| {
+        let cluster = cluster.with_ports(|place, _| open[place].get(nth).copied());
+        args.put.is_some() && cluster.has_ports() && trials.run(&cluster).is_ok()
+    };
+    let advice = match (0..MOST_TRIED).find(works) {
+        Some(nth) => format!("a put could be read back through these, so run:\n  {}", command_with(args, &column(nth))),
+        None if column(0).is_empty() => "check the start lines, and whether the store needs --setup".to_owned(),
+        None => {
+            let how = if args.put.is_some() { "which shows why no put could be read back" } else { REQUESTS };
+            format!(
+                "choose the port for clients of each node, and run a command like this, {how}:\n  {}",
+                command_with(args, &column(0))
+            )
+        }
+    };
+    CliError::input(format!("--ports is missing; in a trial run,{}\n{advice}", cluster.describe(&open)))
+}

@@ -1,0 +1,164 @@
+//! The options that `gate` and `cluster` share: which seeds run, for how long, and what becomes of their findings.
+
+use std::num::NonZeroUsize;
+use std::ops::Range;
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+
+use seedstorm_campaign::campaign::store_test::StoreTest;
+use seedstorm_campaign::campaign::{CampaignOptions, Job, RecheckSample, Shard};
+
+use super::ci_output::CiOutput;
+use super::failure_args::FailureArgs;
+use super::fault_level::FaultLevelArgs;
+use super::only::OnlyArgs;
+use super::set_args::SetArgs;
+use super::shard;
+use crate::pipeline::budget::{GRACE, TimeLimit};
+use crate::pipeline::campaign::{COMPOSE_TIME, Campaign, Changes, RECHECK_EVERY, UNLIMITED, all_cores};
+use crate::pipeline::files::Files;
+use crate::terminal::error::CliError;
+use crate::terminal::units::wall_time;
+
+pub(crate) const DEFAULT_SEEDS: u64 = 1_000;
+
+/// How long the test of a replicated store runs if no option limits it. All of its work ends within two minutes.
+const CLUSTER_TIME: Duration = Duration::from_secs(117).saturating_sub(GRACE);
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct GateOptions {
+    /// Number of seeds per scenario [default: 1000, or as many as --for allows; a Compose file runs for 5min,
+    /// and a cluster for 2min]
+    #[arg(long, value_name = "N")]
+    pub(crate) seeds: Option<u64>,
+    /// First seed
+    #[arg(long, value_name = "SEED", default_value_t = 0)]
+    pub(crate) from: u64,
+    /// Stop after this much real time, such as 5min, and report how many seeds were run. At least one run finishes
+    #[arg(long = "for", value_name = "TIME", value_parser = wall_time, conflicts_with = "shard")]
+    pub(crate) time: Option<Duration>,
+    /// Turn off the guided search. By default, a gate of unmodified binaries or tokio services that has only a time
+    /// limit spends half of the time on branches of earlier runs
+    #[arg(long)]
+    no_guided_search: bool,
+    /// Stop a scenario at its first failing seed
+    #[arg(long)]
+    fail_fast: bool,
+    /// Stop a scenario after this many failing seeds; checked after 50, 100, 200, 400, … seeds
+    #[arg(long, value_name = "N")]
+    max_failures: Option<u64>,
+    /// Number of parallel runs [default: number of cores]
+    #[arg(long, value_name = "N")]
+    pub(crate) jobs: Option<NonZeroUsize>,
+    /// Run only shard I of N, such as 2/4; `merge` combines the results of all shards
+    ///
+    /// `auto` reads both numbers from the environment variables of Slurm, Kubernetes, AWS Batch, GitLab or Buildkite.
+    /// `auto/4` reads only the shard number from them.
+    #[arg(long, value_name = "I/N", value_parser = shard::parse)]
+    pub(crate) shard: Option<Shard>,
+    /// Check determinism by repeating one in N runs in another process; 0 turns the check off. Except with unmodified
+    /// binaries, runs are also repeated in this process
+    #[arg(long, alias = "twice", value_name = "N", default_value_t = RECHECK_EVERY)]
+    recheck_every: u64,
+    #[command(flatten)]
+    pub(crate) settings: SetArgs,
+    #[command(flatten)]
+    pub(crate) only: OnlyArgs,
+    #[command(flatten)]
+    pub(crate) faults: FaultLevelArgs,
+    /// Directory of regression tests: saved reproducers and shrunk scenarios. They run first, and the report shows
+    /// which of them still fail
+    #[arg(long, value_name = "DIR")]
+    pub(crate) corpus: Option<PathBuf>,
+    /// Open the HTML report of the first finding in a browser
+    #[arg(long, conflicts_with = "no_reports")]
+    pub(crate) open: bool,
+    #[command(flatten)]
+    pub(crate) failure_args: FailureArgs,
+    #[command(flatten)]
+    pub(crate) outputs: CiOutput,
+}
+
+fn is_cluster(job: &Job<'_>) -> bool {
+    StoreTest::of(job.document.value()).is_some()
+}
+
+impl GateOptions {
+    /// Rejects invalid and contradictory options before anything runs.
+    pub(crate) fn check(&self) -> Result<(), CliError> {
+        shard::check_seeds(self.from, self.count(), self.shard)?;
+        if self.max_failures == Some(0) {
+            return Err(CliError::input("--max-failures must be at least 1"));
+        }
+        if self.fail_fast && self.max_failures.is_some() {
+            return Err(CliError::input("--fail-fast and --max-failures cannot be combined"));
+        }
+        self.outputs.check()
+    }
+
+    pub(crate) fn count(&self) -> u64 {
+        match (self.seeds, self.time) {
+            (Some(seeds), _) => seeds,
+            (None, None) => DEFAULT_SEEDS,
+            (None, Some(_)) => UNLIMITED,
+        }
+    }
+
+    /// The time for which this scenario runs because no option limits it.
+    pub(crate) fn own_time(&self, job: &Job<'_>) -> Option<Duration> {
+        let is_compose = job.document.origin().is_some_and(|origin| origin.is_compose);
+        let time = if is_cluster(job) { Some(CLUSTER_TIME) } else { is_compose.then_some(COMPOSE_TIME) };
+        time.filter(|_| self.seeds.is_none() && self.time.is_none())
+    }
+
+    pub(crate) fn note_on_time(&self, job: &Job<'_>) -> Option<String> {
+        let minutes = self.own_time(job)?.as_secs().div_ceil(60);
+        Some(format!("the gate runs for {minutes}min; change that with --seeds or --for"))
+    }
+
+    /// The seeds of this scenario that all shards run together.
+    fn all_seeds_of(&self, job: &Job<'_>) -> Range<u64> {
+        let count = self.own_time(job).map_or(self.count(), |_| UNLIMITED);
+        self.from..self.from.saturating_add(count.min(job.max_seeds().unwrap_or(u64::MAX)))
+    }
+
+    /// The seeds of this scenario that this shard runs.
+    pub(crate) fn seeds_of(&self, job: &Job<'_>) -> Range<u64> {
+        if job.is_model() {
+            return 0..0;
+        }
+        let all = self.all_seeds_of(job);
+        self.shard.map_or(all.clone(), |shard| shard.part_of(all))
+    }
+
+    /// The requested seeds, or `None` if only `--for` limits their number.
+    pub(crate) fn requested_seeds(&self, job: &Job<'_>) -> Option<Range<u64>> {
+        (self.seeds.is_some() || self.time.or(self.own_time(job)).is_none()).then(|| self.all_seeds_of(job))
+    }
+
+    /// The campaign of a scenario, which gets this much time.
+    pub(crate) fn campaign<'a>(&self, job: &Job<'a>, time: Option<Duration>, files: &'a Files) -> Campaign<'a> {
+        let is_strict = self.time.is_some() && job.is_expensive() || is_cluster(job);
+        Campaign {
+            options: CampaignOptions {
+                seeds: self.seeds_of(job),
+                jobs: self.jobs.unwrap_or_else(all_cores),
+                fail_fast: self.fail_fast,
+                max_failures: self.max_failures,
+                deadline: None,
+                sample: RecheckSample { one_in: self.recheck_every, first: self.from },
+            },
+            asked: self.requested_seeds(job),
+            shard: self.shard,
+            changes: Changes { set: self.settings.texts(), only: self.only.services.clone(), ..Changes::default() },
+            is_guided: time.is_some() && self.seeds.is_none() && !self.no_guided_search,
+            limit: match time {
+                Some(time) if is_strict => TimeLimit::Strict(Instant::now() + time),
+                Some(time) => TimeLimit::ForSeeds(Instant::now() + time),
+                None => TimeLimit::None,
+            },
+            keeps_time_to_shrink: is_cluster(job) && self.time.is_none() && files.shrinks(),
+            ..Campaign::new(job, 0..0, files)
+        }
+    }
+}
