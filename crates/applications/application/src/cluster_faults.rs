@@ -26,6 +26,7 @@ fn mixture(number: u64, victim: &Value) -> Value {
     let shapes = ["isolate", "isolate", "isolate", "isolate", "halves", "one_way", "bridge", "link"];
     let partition = |every: &str| json!({ "every": every, "lasts": ["1s", "4s"], "shapes": shapes });
     let stop = |every: &str, longest: &str| json!({ "every": every, "down": ["0ms", longest] });
+    let delay = json!({ "every": "1s", "lasts": ["1s", "3s"], "by": ["0ms", "200ms"], "shapes": ["link", "isolate"] });
     match number {
         // A leader that is cut off goes on serving, and its log diverges.
         0 => json!({ "partition": partition("500ms") }),
@@ -34,7 +35,7 @@ fn mixture(number: u64, victim: &Value) -> Value {
         // A leader wakes up, and does not know that it was deposed.
         2 => json!({ "pause": { "every": "500ms", "lasts": ["1s", "8s"] }, "partition": partition("10s") }),
         // A node forgets its term, its vote or its log while it is a part of a bare majority.
-        3 => json!({ "kill": stop("1s", "500ms"), "partition": partition("1500ms") }),
+        3 => json!({ "kill": stop("1s", "500ms"), "partition": partition("1500ms"), "delay": delay }),
         4 => json!({ "crash": stop("1s", "500ms"), "partition": partition("1500ms") }),
         // A node falls behind, gets a snapshot, and restarts from it.
         5 => json!({
@@ -73,8 +74,9 @@ pub fn narrow(scenario: &mut Scenario, seed: Seed) -> Result<bool, ScenarioError
     // If the servers are exempt from all kinds of a mixture, the next one takes its turn.
     let mut kinds = (0..MIXTURES).find_map(aimed).unwrap_or_default();
     let servers = application.first_of_groups().filter(|it| it.role == Role::Server && is_exposed(it, "partition"));
-    if let Some(partition) = kinds.get_mut("partition") {
-        partition["who"] = json!({ "group": servers.map(|it| &it.group).collect::<Vec<_>>() });
+    let servers: Vec<&String> = servers.map(|it| &it.group).collect();
+    for spec in kinds.values_mut().filter(|spec| spec.get("shapes").is_some()) {
+        spec["who"] = json!({ "group": servers });
     }
     if let Value::Object(stated) = json::to_value(&scenario.faults) {
         kinds.extend(stated);
@@ -123,7 +125,7 @@ mod tests {
     #[test]
     fn the_first_seeds_have_all_kinds_and_some_restart_no_node() {
         let all = kinds(&[]);
-        assert_eq!(all[..4].iter().flatten().collect::<BTreeSet<_>>().len(), 5);
+        assert_eq!(all[..4].iter().flatten().collect::<BTreeSet<_>>().len(), 6);
         assert!(all.contains(&BTreeSet::from(["partition", "pause"])));
     }
 

@@ -286,7 +286,8 @@ impl Lifecycle {
 
     /// The end of the fault period has ended a fault before its time.
     pub fn on_cut_short(&mut self, id: &str, lasted: Span, planned: Span) {
-        if self.is_orchestrated() {
+        // The faults of a store go on until the end of its load.
+        if self.is_orchestrated() && self.store.is_none() {
             self.faults.on_cut_short(id, lasted, planned);
         }
     }

@@ -139,6 +139,8 @@ pub enum Difference {
     Wrong {
         /// Whether it has found no value in its key.
         is_empty: bool,
+        /// Whether it has a value that an acknowledged write had replaced.
+        is_stale: bool,
         /// The write whose value it has returned, if that had failed.
         refused: Option<usize>,
     },

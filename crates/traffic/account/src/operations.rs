@@ -60,6 +60,8 @@ pub(crate) struct Culprit {
     pub(crate) index: usize,
     pub(crate) has_found_nothing: bool,
     pub(crate) reason: Reason,
+    /// The write whose value it has instead of a lost one.
+    pub(crate) older: Option<usize>,
 }
 
 impl Culprit {
@@ -68,7 +70,7 @@ impl Culprit {
         let at = |index: usize| Operation(&entries[index]);
         let reader = [&rejected].into_iter().chain(witnesses).copied().find(|&it| at(it).found().is_some());
         let Some(reader) = reader else {
-            return Self { index: rejected, has_found_nothing: false, reason: Reason::Other };
+            return Self { index: rejected, has_found_nothing: false, reason: Reason::Other, older: None };
         };
         let value = if let Some(Found::Value(value)) = at(reader).found() { value.as_str() } else { "" };
         let writers = |value: &str| -> Vec<usize> {
@@ -90,7 +92,8 @@ impl Culprit {
             None if is_lost(&rejected) => (reader, Reason::Lost(rejected)),
             None => (rejected, possible.into_iter().rfind(is_lost).map_or(Reason::Other, Reason::Lost)),
         };
-        Self { index, has_found_nothing: at(index).found() == Some(&Found::Nothing), reason }
+        let older = seen.last().copied().filter(|&it| matches!(reason, Reason::Lost(_)) && !at(it).is("append"));
+        Self { index, has_found_nothing: at(index).found() == Some(&Found::Nothing), reason, older }
     }
 }
 
@@ -136,7 +139,10 @@ mod tests {
                 entry(r#"c0#0 Append(k0, "+c0#0")"#, [1, 2], Answer::Ok, "Answer(Length(10))"),
                 entry("c1#0 Get(k0)", [8, 9], Answer::Ok, &format!("Answer(Value(Some({value:?})))")),
             ];
-            assert_eq!(Culprit::of(&entries, &evidence, 0, &[1]), Culprit { index, has_found_nothing: false, reason });
+            assert_eq!(
+                Culprit::of(&entries, &evidence, 0, &[1]),
+                Culprit { index, has_found_nothing: false, reason, older: None }
+            );
         }
     }
 }

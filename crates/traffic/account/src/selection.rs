@@ -60,7 +60,10 @@ impl Comparison<'_> {
         selection.add_requests();
         selection.add_reconnects();
         selection.add_exits();
-        selection.add_logs();
+        // Without a fault, the log of a store's start says nothing about a wrong result.
+        if !(blamed.is_empty() && self.violation.evidence.get("operation").is_some()) {
+            selection.add_logs();
+        }
         if story.all_faults == 0 || matches!(story.cause, Cause::AlwaysFails { .. } | Cause::Race) {
             selection.quote_errors_during_test();
         }

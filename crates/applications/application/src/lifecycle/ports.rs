@@ -28,7 +28,9 @@ pub(crate) struct OpenPorts {
     pub(crate) overdue: Option<u16>,
     /// A port that a test has tried before it was ever open.
     refused: Option<u16>,
-    last_output: Option<String>,
+    /// Whether its last output is wanted for another reason than these.
+    is_asked: bool,
+    pub(super) last_output: Option<String>,
     /// Whether another machine has connected to it, or has sent it a datagram.
     is_used: bool,
 }
@@ -40,16 +42,6 @@ impl OpenPorts {
         let has_ephemeral = self.open.range(FIRST_EPHEMERAL..).count() >= ephemeral;
         let is_open = |port: u16| self.open.contains_key(&port) || port >= FIRST_EPHEMERAL && has_ephemeral;
         awaited.iter().copied().filter(|&port| !is_open(port)).collect()
-    }
-
-    /// Says that this service listens on other ports than this one, or on none.
-    pub(super) fn describe_others(&self, service: &Service, port: u16) -> String {
-        let others: Vec<String> = self.open.keys().map(u16::to_string).collect();
-        match &self.last_output {
-            _ if !others.is_empty() => format!("{} listens on {}, but not on {port}", service.name, others.join(", ")),
-            Some(output) => format!("{} does not listen on {port} or any other port ({output})", service.name),
-            None => format!("{} does not listen on {port} or any other port", service.name),
-        }
     }
 
     /// Says that a port of this service has not opened.
@@ -104,13 +96,14 @@ impl Ports {
         }
     }
 
-    /// Whether a port of a node is open. If it is overdue, the node is asked once for its last output.
-    pub(super) fn expect(&mut self, node: NodeId, port: u16, is_overdue: bool, agenda: &mut Agenda) -> bool {
-        let is_open = self.0.entry(node).or_default().open.contains_key(&port);
-        if is_overdue && !is_open {
-            self.on_connect(node, port, agenda);
-        }
-        is_open
+    pub(super) fn is_open(&self, node: NodeId, port: u16) -> bool {
+        self.0.get(&node).is_some_and(|ports| ports.open.contains_key(&port))
+    }
+
+    /// Asks a machine for its last output, which is known from the next instant on.
+    pub(super) fn ask_for_output(&mut self, node: NodeId, agenda: &mut Agenda) {
+        self.0.entry(node).or_default().is_asked = true;
+        request_output(node, agenda);
     }
 
     /// Whether a service that has started at this time need not be waited for any longer.
@@ -140,7 +133,7 @@ impl Ports {
     }
 
     pub(super) fn on_output(&mut self, node: NodeId, last_output: impl FnOnce() -> Option<String>) {
-        if let Some(ports) = self.0.get_mut(&node).filter(|ports| ports.overdue.or(ports.refused).is_some()) {
+        if let Some(ports) = self.0.get_mut(&node).filter(|it| it.is_asked || it.overdue.or(it.refused).is_some()) {
             ports.last_output = last_output();
         }
     }

@@ -8,7 +8,7 @@ use seedstorm_model::property::Evidence;
 use super::agenda::Agenda;
 use super::ports::Ports;
 use super::services::{LISTENS_SOON, RECOVERY};
-use crate::event::{Order, StoreProblem};
+use crate::event::{LINE_BREAK, Order, StoreProblem};
 use crate::settings::When;
 use crate::spec::{Application, Role, Service};
 
@@ -31,6 +31,7 @@ pub(super) struct StoreStart {
     /// When each node of clients has read back a write.
     successes: Vec<Time>,
     problem: Option<StoreProblem>,
+    failed_at: Option<Time>,
 }
 
 impl StoreStart {
@@ -48,6 +49,7 @@ impl StoreStart {
             is_tried: false,
             successes: Vec::new(),
             problem: None,
+            failed_at: None,
         })
     }
 
@@ -59,8 +61,8 @@ impl StoreStart {
     }
 
     /// The servers that do not listen on their ports.
-    fn closed(&self, ports: &mut Ports, is_overdue: bool, agenda: &mut Agenda) -> Vec<&Service> {
-        self.servers.iter().filter(|it| !ports.expect(it.node, it.settings.port, is_overdue, agenda)).collect()
+    fn closed<'a>(&'a self, ports: &'a Ports) -> impl Iterator<Item = &'a Service> {
+        self.servers.iter().filter(|server| !ports.is_open(server.node, server.settings.port))
     }
 
     /// Whether the setup may run. Some servers open the port of their clients only after it.
@@ -69,7 +71,7 @@ impl StoreStart {
             return true;
         }
         let since = *self.waits_since.get_or_insert(agenda.now);
-        if !self.closed(ports, false, agenda).is_empty() && !agenda.has_come(since + LISTENS_SOON) {
+        if self.closed(ports).next().is_some() && !agenda.has_come(since + LISTENS_SOON) {
             return false;
         }
         let may_begin = agenda.has_come(*self.listens_since.get_or_insert(agenda.now) + ELECTION);
@@ -79,32 +81,47 @@ impl StoreStart {
 
     /// Whether faults may begin. Ends the run if the store does not get that far.
     pub(super) fn is_ready(&mut self, ports: &mut Ports, agenda: &mut Agenda) -> bool {
-        if !self.is_tried && self.listens(ports, agenda) {
+        let deadline = *self.waits_since.get_or_insert(agenda.now) + LISTENS_WITHIN;
+        if !self.is_tried && self.closed(ports).next().is_none() {
             self.is_tried = true;
             self.clients.iter().for_each(|&node| agenda.order(node, Order::Start));
         }
-        if let Some(StoreProblem { field, summary, exchanges }) = self.problem.take() {
-            let evidence = Evidence::new(summary).text("requests", format!("\n  {}", exchanges.join("\n  ")));
-            let remedy = "check the request, the ports, and whether the store needs a setup command";
-            agenda.give_up(RECOVERY, evidence, &format!("params.client.requests.{field}"), remedy);
+        if self.problem.is_some() || !self.is_tried && agenda.has_come(deadline) {
+            self.fail(ports, agenda);
+            return false;
         }
         let margin = if agenda.is_trial() { MARGIN } else { Span::ZERO };
         self.successes.len() == self.clients.len() && self.successes.iter().all(|&at| agenda.has_come(at + margin))
     }
 
-    fn listens(&mut self, ports: &mut Ports, agenda: &mut Agenda) -> bool {
-        let deadline = *self.waits_since.get_or_insert(agenda.now) + LISTENS_WITHIN;
-        if self.closed(ports, false, agenda).is_empty() {
-            return true;
+    /// Ends the run, once the servers have shown their last output.
+    fn fail(&mut self, ports: &mut Ports, agenda: &mut Agenda) {
+        if self.failed_at.is_none() {
+            self.servers.iter().for_each(|server| ports.ask_for_output(server.node, agenda));
         }
-        // The servers show their last output in the instant between these two.
-        let closed = self.closed(ports, agenda.has_come(deadline), agenda);
-        if agenda.has_come(deadline + Span::ms(1)) {
-            let describe = |it: &&Service| ports.0[&it.node].describe_others(it, it.settings.port);
-            let text = closed.iter().map(describe).collect::<Vec<_>>().join("; ");
-            let evidence = Evidence::new("a server does not listen on the port of its clients").text("found", text);
-            agenda.give_up(RECOVERY, evidence, &closed[0].path("port"), "check the ports and their order");
+        if !agenda.has_come(*self.failed_at.get_or_insert(agenda.now) + Span::ms(1)) {
+            return;
         }
-        false
+        let (summary, path, remedy, mut lines) = if let Some(problem) = &self.problem {
+            let remedy = "check the request, the ports, and whether the store needs a setup command";
+            (problem.summary, format!("params.client.requests.{}", problem.field), remedy, problem.exchanges.clone())
+        } else {
+            let path = self.closed(ports).next().map(|server| server.path("port")).unwrap_or_default();
+            let lines = self.closed(ports).map(|server| describe_ports(server, ports)).collect();
+            ("a server does not listen on the port of its clients", path, "check the ports and their order", lines)
+        };
+        lines.extend(self.servers.iter().filter_map(|server| ports.0.get(&server.node)?.last_output.clone()));
+        let separator = if agenda.is_trial() { [LINE_BREAK, "  "].concat() } else { "\n".to_owned() };
+        let text = lines.iter().flat_map(|line| [&separator, line]).map(String::as_str).collect();
+        agenda.give_up(RECOVERY, Evidence::new(summary).text("what happened", text), &path, remedy);
+    }
+}
+
+fn describe_ports(server: &Service, ports: &Ports) -> String {
+    let (name, port) = (&server.name, server.settings.port);
+    let open = ports.0.get(&server.node).into_iter().flat_map(|ports| ports.open.keys());
+    match &open.map(u16::to_string).collect::<Vec<_>>()[..] {
+        [] => format!("{name} does not listen on {port} or any other port"),
+        others => format!("{name} listens on {}, but not on {port}", others.join(", ")),
     }
 }

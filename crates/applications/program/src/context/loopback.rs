@@ -10,6 +10,8 @@ const RESOLUTION: Span = Span::ms(1);
 pub(crate) struct LoopbackTraffic {
     /// Whether any machine has had such traffic.
     pub(crate) exists: bool,
+    /// The most ports on which one machine has listened at once.
+    pub(crate) most_listeners: usize,
     /// The nodes on which the ordinary tests of a trial run are running now.
     pub(crate) recorded_nodes: Vec<NodeId>,
     /// The times of the traffic there.

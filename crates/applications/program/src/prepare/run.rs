@@ -127,6 +127,7 @@ pub(crate) fn add_findings(
             outcome.report.notes.extend(context.starts.note_on_jumps(names));
         }
         outcome.delays.clone_from(&context.delays.injected);
+        outcome.most_listeners = context.loopback.most_listeners;
         outcome.obstacles = context.obstacles.sentences();
         outcome.report.notes.extend(environment::note_on_unreadable(&context.used_files));
         environment::remember(outcome, &context.used_files);

@@ -34,6 +34,9 @@ pub struct SuiteTally {
     /// For each service, the number of runs in which nothing has connected to it, if there are any.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub unused_services: BTreeMap<String, u64>,
+    /// Whether a machine has listened on several ports at once, as one does whose test starts a cluster.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_several_servers: bool,
 }
 
 /// If this is the failure of one test of a suite, makes the runs of a scenario fail only if that test does.
@@ -66,6 +69,7 @@ impl SuiteTally {
             injected: injected.map(|failure| Finding::new(failure, run)).collect(),
             obstacles: suite.obstacles.iter().cloned().collect(),
             unused_services: suite.unused_services.iter().map(|name| (name.clone(), 1)).collect(),
+            has_several_servers: suite.has_several_servers,
         })
     }
 
@@ -73,6 +77,7 @@ impl SuiteTally {
         let Some(other) = other else { return };
         let sum = into.get_or_insert_default();
         sum.failed_runs += other.failed_runs;
+        sum.has_several_servers |= other.has_several_servers;
         finding::merge(&mut sum.injected, other.injected);
         finding::merge(&mut sum.accepted, other.accepted);
         for (name, runs) in other.unused_services {

@@ -19,6 +19,8 @@ pub struct SuiteRun {
     pub obstacles: Vec<String>,
     /// The services to which nothing has connected.
     pub unused_services: Vec<String>,
+    /// Whether a machine has listened on several ports at once.
+    pub has_several_servers: bool,
 }
 
 impl SuiteRun {
@@ -30,6 +32,7 @@ impl SuiteRun {
             delay: outcome.delays.iter().map(|delay| delay.fixed.by).max().unwrap_or_default(),
             obstacles: outcome.obstacles.clone(),
             unused_services: outcome.unused_services.clone(),
+            has_several_servers: outcome.most_listeners > 1,
         })
     }
 }

@@ -1,5 +1,6 @@
 //! `cluster`: tests a replicated store, from the start lines of its nodes and its requests.
 
+mod host;
 mod nodes;
 mod ports;
 mod scenario;

@@ -9,6 +9,8 @@ use anstream::{AutoStream, ColorChoice};
 use serde::Serialize;
 use terminal_size::{Width, terminal_size};
 
+use seedstorm_application::event::LINE_BREAK;
+
 use super::error::CliError;
 use super::exit::Exit;
 use crate::report::TextFormat;
@@ -130,7 +132,8 @@ impl Console {
     pub(crate) fn print_error(&mut self, error: &CliError) -> Exit {
         let format = format_of(&io::stderr());
         for message in [&error.message].into_iter().chain(&error.further) {
-            self.print_stderr(&format!("{} {}\n", format.paint(TextStyle::Bad, "error:"), visible(message)));
+            let lines: Vec<_> = message.split(LINE_BREAK).map(visible).collect();
+            self.print_stderr(&format!("{} {}\n", format.paint(TextStyle::Bad, "error:"), lines.join("\n")));
         }
         self.print_error_document(error);
         error.exit

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use super::exit::Exit;
 use crate::report::run::json::FileLocation;
+use seedstorm_application::event::LINE_BREAK;
 use seedstorm_history::ReadError;
 use seedstorm_kernel::scenario::ScenarioError;
 
@@ -51,7 +52,8 @@ impl CliError {
 
     /// All its messages in one line.
     pub(crate) fn in_one_line(&self) -> String {
-        self.further.iter().fold(self.message.clone(), |line, message| format!("{line}; also {message}"))
+        let line = self.further.iter().fold(self.message.clone(), |line, message| format!("{line}; also {message}"));
+        line.replace(LINE_BREAK, " ")
     }
 
     /// The place of the error, for the JSON document.

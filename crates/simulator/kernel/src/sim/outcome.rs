@@ -85,6 +85,9 @@ pub struct Outcome {
     /// The services that listen on a port, and to which no other machine has connected.
     #[serde(skip)]
     pub unused_services: Vec<String>,
+    /// The most TCP ports on which the programs of one machine have listened at once.
+    #[serde(skip)]
+    pub most_listeners: usize,
     /// How many faults of each kind were planned, and how many of them took effect.
     pub ledger: FaultCoverage,
     /// In a run of programs, the longest fault that took effect.
@@ -259,6 +262,7 @@ impl Outcome {
             obstacles: Vec::new(),
             unconnected: false,
             unused_services: Vec::new(),
+            most_listeners: 0,
             longest_fault: None,
             ledger: FaultCoverage::default(),
             points: BTreeMap::new(),

@@ -139,8 +139,9 @@ impl Selection<'_> {
             Reason::Refused(write) => Some(self.mark(write, Difference::Refused)),
             Reason::Other => None,
         };
-        self.mark(culprit.index, Difference::Wrong { is_empty: culprit.has_found_nothing, refused });
-        for index in [rejected].into_iter().chain(of.witnesses.iter().copied()) {
+        let (is_empty, is_stale) = (culprit.has_found_nothing, culprit.older.is_some());
+        self.mark(culprit.index, Difference::Wrong { is_empty, is_stale, refused });
+        for index in [rejected].into_iter().chain(of.witnesses.iter().copied()).chain(culprit.older) {
             self.add(self.line_of(index), Difference::Context, 1);
         }
     }

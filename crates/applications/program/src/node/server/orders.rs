@@ -1,9 +1,12 @@
 //! Carries out the instructions of the orchestrator, and reports the exits that it judges.
 
+use std::collections::BTreeSet;
+
 use seedstorm_application::event::{CommandEnd, Event, Order, Task};
 use seedstorm_supervisor::Exit;
 
 use super::{Server, end_run};
+use crate::context::RunContext;
 use crate::context::restarts::Schedule;
 use crate::launch::program::JudgedExits;
 use crate::world::RunnerState;
@@ -81,6 +84,10 @@ impl Server {
     pub(super) fn report_ports(&mut self) {
         if self.state.program.judged_exits != JudgedExits::All {
             return;
+        }
+        if !self.state.program.tests.is_empty() {
+            let count = self.sockets().listened().map(|(port, _)| port).collect::<BTreeSet<_>>().len();
+            RunContext::with(|context| context.loopback.most_listeners = context.loopback.most_listeners.max(count));
         }
         let shares_loopback = self.sockets().shares_stack();
         let reachable = self.sockets().listened().filter(|&(_, is_reachable)| is_reachable || shares_loopback);

@@ -1,9 +1,9 @@
 //! The nodes of a Procfile or a Compose file, and the ways in which they may be meant to start.
 
 use std::collections::BTreeMap;
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 
-use seedstorm_application::settings::{PublishedPort, command_words};
+use seedstorm_application::settings::PublishedPort;
 use seedstorm_application::stored::project_path;
 use seedstorm_base::atomic_file::parent_directory;
 use seedstorm_base::json;
@@ -13,9 +13,6 @@ use seedstorm_compose::{self as compose, Procfile, StartLine};
 
 use super::Args;
 use crate::terminal::error::CliError;
-
-/// The directories in which every machine looks for programs.
-const SYSTEM_PATH: [&str; 6] = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
 
 /// The commands that compile a program before they run it.
 const COMPILERS: [&str; 5] = ["go run", "cargo run", "mvn ", "gradle ", "./gradlew "];
@@ -62,11 +59,6 @@ fn node_of(start: &StartLine, file: &Path) -> Result<Node, CliError> {
     // It becomes the name of a machine.
     let prefix = if start.name.starts_with(|first: char| first.is_ascii_alphabetic()) { "" } else { "node" };
     Ok(Node { name: format!("{prefix}{}", start.name), start: Some(start.clone()), ..Node::default() })
-}
-
-/// The words of a command line, also those between its shell operators.
-fn words_in(line: &str) -> impl Iterator<Item = &str> {
-    line.split(|char: char| char.is_whitespace() || "=;&|()<>'\"".contains(char)).filter(|word| !word.is_empty())
 }
 
 impl Cluster {
@@ -159,47 +151,4 @@ impl Cluster {
         ];
         notes.iter().filter(|(applies, _)| *applies).map(|(_, note)| (*note).to_owned()).collect()
     }
-}
-
-impl Launch {
-    /// The directory of which each machine gets a copy. It is further up if a command names a file there.
-    pub(super) fn project(&self, lines: &[&str]) -> PathBuf {
-        let levels = |word: &str| Path::new(word).components().take_while(|part| *part == Component::ParentDir).count();
-        let existing = lines.iter().flat_map(|line| words_in(line)).filter(|word| self.directory.join(word).exists());
-        self.directory.join("../".repeat(existing.map(levels).max().unwrap_or(0))).components().collect()
-    }
-
-    /// The files that commands name by an absolute path, and that a machine would not have.
-    pub(super) fn outside_files<'a>(lines: &[&'a str]) -> Vec<&'a str> {
-        let is_of_system = |word: &&str| {
-            ["/usr", "/opt", "/bin", "/sbin", "/lib", "/dev", "/proc"].iter().any(|it| Path::new(word).starts_with(it))
-        };
-        let is_file = |word: &&str| word.starts_with('/') && Path::new(word).is_file();
-        let mut files: Vec<&str> =
-            lines.iter().flat_map(|line| words_in(line)).filter(is_file).filter(|it| !is_of_system(it)).collect();
-        files.sort_unstable();
-        files.dedup();
-        files
-    }
-}
-
-/// The directories of the user's `PATH` from which commands take a program, such as that of a virtual environment.
-/// Those in `project` are relative to it.
-pub(super) fn search_path(lines: &[&str], project: &Path) -> Vec<String> {
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    let directory_of =
-        |name: &str| std::env::split_paths(&path).find(|it| !name.contains('/') && it.join(name).is_file());
-    let mut all = Vec::new();
-    for line in lines {
-        let count = if command_words(line).last().is_some_and(|script| script == line) { usize::MAX } else { 1 };
-        for directory in words_in(line).take(count).filter_map(directory_of) {
-            let within = project.canonicalize().ok().and_then(|project| directory.strip_prefix(project).ok());
-            let text = within.unwrap_or(&directory).display().to_string();
-            let text = if text.is_empty() { ".".to_owned() } else { text };
-            if !SYSTEM_PATH.contains(&text.as_str()) && !all.contains(&text) {
-                all.push(text);
-            }
-        }
-    }
-    all
 }

@@ -1,5 +1,6 @@
 //! Finds out which node has which port of `--ports`, and proposes the ports if the user has given none.
 
+use seedstorm_application::event::LINE_BREAK;
 use seedstorm_application::spec::Application;
 
 use super::nodes::{Cluster, Node};
@@ -22,8 +23,8 @@ impl Cluster {
 
     fn describe(&self, ports: &[Vec<u16>]) -> String {
         let line = |(node, ports): (&Node, &Vec<u16>)| match ports[..] {
-            [] => format!("\n  {} listens on no port", node.name),
-            _ => format!("\n  {} listens on {}", node.name, listed(ports, ", ")),
+            [] => format!("{LINE_BREAK}  {} listens on no port", node.name),
+            _ => format!("{LINE_BREAK}  {} listens on {}", node.name, listed(ports, ", ")),
         };
         self.nodes.iter().zip(ports).map(line).collect()
     }
@@ -85,7 +86,7 @@ pub(super) fn advise(trials: &Trials<'_, '_>, cluster: &Cluster) -> CliError {
     let args = trials.args;
     if !args.ports.is_empty() {
         return CliError::input(format!(
-            "--put and --get are missing; run this, {REQUESTS}:\n  {}",
+            "--put and --get are missing; run this, {REQUESTS}:{LINE_BREAK}  {}",
             command_with(args, &args.ports)
         ));
     }
@@ -93,6 +94,13 @@ pub(super) fn advise(trials: &Trials<'_, '_>, cluster: &Cluster) -> CliError {
         Ok(found) => found,
         Err(error) => return error,
     };
+    if open.len() == 1 && open[0].len() > 2 {
+        let advice = "if this line starts several nodes, give each its own line, so that faults can separate them";
+        return CliError::input(format!(
+            "--ports is missing; in a trial run,{}{LINE_BREAK}{advice}",
+            cluster.describe(&open)
+        ));
+    }
     // The nodes of a store usually have their ports in the same order.
     let column = |nth: usize| open.iter().filter_map(|ports| ports.get(nth).copied()).collect::<Vec<u16>>();
     let works = |&nth: &usize| {
@@ -100,15 +108,17 @@ pub(super) fn advise(trials: &Trials<'_, '_>, cluster: &Cluster) -> CliError {
         args.put.is_some() && cluster.has_ports() && trials.run(&cluster).is_ok()
     };
     let advice = match (0..MOST_TRIED).find(works) {
-        Some(nth) => format!("a put could be read back through these, so run:\n  {}", command_with(args, &column(nth))),
+        Some(nth) => {
+            format!("a put could be read back through these, so run:{LINE_BREAK}  {}", command_with(args, &column(nth)))
+        }
         None if column(0).is_empty() => "check the start lines, and whether the store needs --setup".to_owned(),
         None => {
             let how = if args.put.is_some() { "which shows why no put could be read back" } else { REQUESTS };
             format!(
-                "choose the port for clients of each node, and run a command like this, {how}:\n  {}",
+                "choose the port for clients of each node, and run a command like this, {how}:{LINE_BREAK}  {}",
                 command_with(args, &column(0))
             )
         }
     };
-    CliError::input(format!("--ports is missing; in a trial run,{}\n{advice}", cluster.describe(&open)))
+    CliError::input(format!("--ports is missing; in a trial run,{}{LINE_BREAK}{advice}", cluster.describe(&open)))
 }

@@ -14,7 +14,8 @@ use seedstorm_kernel::scenario::{Document, Origin, ScenarioError};
 use serde_json::{Value, json};
 
 use super::Args;
-use super::nodes::{Cluster, Launch, Node, search_path};
+use super::host::Commands;
+use super::nodes::{Cluster, Launch, Node};
 use super::yaml::Yaml;
 use crate::terminal::shell::quote;
 
@@ -90,7 +91,8 @@ impl Cluster {
         if self.has_ports() {
             args.workload(&mut yaml);
         }
-        yaml.entry(0, "network", json!({ "latency": ["1ms", "5ms"] }));
+        // Timeouts that were chosen on localhost may allow for little more.
+        yaml.entry(0, "network", json!({ "latency": ["100us", "1ms"] }));
         // A restart from a snapshot has clocks that are behind, and leases read them.
         yaml.entry(0, "boot", json!({ "snapshot_every": "0s" }));
         yaml.entry(0, "run_for", "16s");
@@ -131,7 +133,8 @@ impl Cluster {
     fn add_compose(&self, args: &Args, yaml: &mut Yaml) {
         yaml.entry(0, "compose", self.file.display().to_string());
         yaml.optional(0, "only", args.options.only.services.clone());
-        yaml.optional(0, "path", search_path(&Vec::from_iter(args.client_lines()), parent_directory(&self.file)));
+        let clients = Commands { lines: args.client_lines().collect(), directory: parent_directory(&self.file) };
+        yaml.optional(0, "path", clients.search_path());
         self.add_test(args, 0, yaml);
         yaml.section(0, "services");
         for node in &self.nodes {
@@ -143,11 +146,15 @@ impl Cluster {
     fn add_procfile(&self, launch: &Launch, args: &Args, yaml: &mut Yaml) {
         let starts = self.nodes.iter().filter_map(|node| Some((node, node.start.as_ref()?.command.as_str())));
         let others = args.client_lines().chain(args.setup.iter().map(String::as_str));
-        let lines: Vec<&str> = starts.clone().map(|(_, line)| line).chain(others).collect();
-        let (project, mut env) = (launch.project(&lines), launch.procfile.env.clone());
-        if lines.iter().any(|line| line.contains("python") || line.contains(".py")) {
+        let lines = starts.clone().map(|(_, line)| line).chain(others).collect();
+        let commands = Commands { lines, directory: &launch.directory };
+        let (project, libraries, mut env) = (commands.project(), commands.libraries(), launch.procfile.env.clone());
+        if commands.lines.iter().any(|line| line.contains("python") || line.contains(".py")) {
             // A power failure would tear the compiled modules, which is no fault of the store.
             env.entry("PYTHONDONTWRITEBYTECODE".to_owned()).or_insert("1".to_owned());
+        }
+        if !libraries.is_empty() {
+            env.entry("LD_LIBRARY_PATH".to_owned()).or_insert(Vec::from_iter(libraries.clone()).join(":"));
         }
         let names = self.nodes.iter().map(|node| node.name.as_str()).chain(self.has_ports().then_some("client"));
         yaml.entry(0, "protocol", PROTOCOL);
@@ -158,8 +165,8 @@ impl Cluster {
         yaml.entry(1, "project", project_path(&project));
         yaml.optional(1, "project_file", within(&project, &self.file));
         yaml.optional(1, "working_dir", within(&project, &launch.directory));
-        yaml.optional(1, "path", search_path(&lines, &project));
-        yaml.optional(1, "read_only", Launch::outside_files(&lines));
+        yaml.optional(1, "path", commands.search_path());
+        yaml.optional(1, "read_only", commands.outside_files().into_iter().chain(libraries).collect::<Value>());
         yaml.optional(1, "env", json!(env));
         yaml.optional(1, "secrets", Procfile::load(&self.file, &project).ok().map(|it| it.secrets));
         self.add_test(args, 1, yaml);

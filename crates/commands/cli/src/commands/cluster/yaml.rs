@@ -11,7 +11,8 @@ pub(super) struct Yaml(pub(super) String);
 fn string(text: &str) -> String {
     let is_word = text.starts_with(|first: char| first.is_ascii_alphabetic() || "./".contains(first))
         && text.chars().all(|char| char.is_ascii_alphanumeric() || "_./-".contains(char));
-    let is_duration = text.strip_suffix('s').is_some_and(|rest| rest.trim_end_matches('m').parse::<u32>().is_ok());
+    let is_duration =
+        text.strip_suffix('s').is_some_and(|rest| rest.trim_end_matches(['m', 'u']).parse::<u32>().is_ok());
     if is_duration || is_word && text.parse::<f64>().is_err() && !RESERVED.contains(&text.to_lowercase().as_str()) {
         text.to_owned()
     } else if text.contains(|char: char| char.is_control() || !char.is_ascii()) {

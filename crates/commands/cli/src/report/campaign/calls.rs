@@ -124,13 +124,18 @@ fn coverage_of_pairs(scenario: &ScenarioResults) -> Option<String> {
     })
 }
 
+const USE_CLUSTER: &str = "; the command starts several servers on one machine, where no fault separates them; if \
+    they are the nodes of a replicated store, test it with `seedstorm cluster`";
+
 fn own_coverage(scenario: &ScenarioResults) -> Option<String> {
     let calls = scenario.calls.as_ref()?;
     let CallCounts { points, remaining, attempts, inconclusive, excused, missing, last_pass, .. } =
         CallCounts::of(calls);
     if has_no_point(calls) {
         let rest = if scenario.missing.contains(&CoverageGap::AnyCall) { "" } else { ", so only timing was tested" };
-        return Some(format!("no call to break{rest}: {}", why_no_point(calls)));
+        let has_cluster = scenario.tally.suite.as_ref().is_some_and(|suite| suite.has_several_servers);
+        let advice = if has_cluster { USE_CLUSTER } else { "" };
+        return Some(format!("no call to break{rest}: {}{advice}", why_no_point(calls)));
     }
     if points == 0 {
         return Some("0 injection points tried, because the calls were still being recorded".to_owned());

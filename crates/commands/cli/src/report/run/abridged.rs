@@ -23,7 +23,7 @@ pub(super) fn without_padding(text: &str) -> String {
     while let Some(first) = rest.chars().next() {
         let (run, after) = rest.split_at(rest.len() - rest.trim_start_matches(first).len());
         if run.len() > MOST_REPEATS * first.len_utf8() && !first.is_ascii_digit() && first != ' ' {
-            short.extend([first, first, first, '…']);
+            short.extend([first, first, first].into_iter().chain((!after.starts_with('…')).then_some('…')));
         } else {
             short += run;
         }

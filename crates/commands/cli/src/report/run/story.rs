@@ -200,7 +200,7 @@ impl Telling<'_> {
         let blamed = || self.story.faults().iter().filter_map(|fault| self.entry(fault.index).impact.as_deref());
         match self.story.cause {
             Cause::AlwaysFails { .. } | Cause::Race => Some(Needs::NoFault),
-            Cause::Faults { .. } if !blamed().all(|impact| impact.stops_nodes) => None,
+            Cause::Faults { is_confirmed, .. } if !is_confirmed || !blamed().all(|impact| impact.stops_nodes) => None,
             Cause::Faults { .. } if blamed().any(Impact::has_lost_data) => Some(Needs::PowerFailures),
             Cause::Faults { .. } => Some(Needs::Restarts),
             Cause::FaultPoints | Cause::Unknown => None,
@@ -271,7 +271,8 @@ impl Telling<'_> {
             Difference::Overtook { other } => ("overtook", format!("only here, it precedes {}", self.mention(other))),
             Difference::Acknowledged => ("acknowledged", "acknowledged, but missing later".to_owned()),
             Difference::Refused => ("refused", "refused, but read later".to_owned()),
-            Difference::Wrong { is_empty, refused } => ("wrong", self.why_wrong(is_empty, refused)),
+            Difference::Wrong { is_stale: true, .. } => ("wrong", "wrong: it returned an older value".to_owned()),
+            Difference::Wrong { is_empty, refused, .. } => ("wrong", self.why_wrong(is_empty, refused)),
             Difference::Reconnected => ("reconnected", "on a new connection".to_owned()),
             Difference::Resembles { first } => (
                 LineKind::Repeated.name(),

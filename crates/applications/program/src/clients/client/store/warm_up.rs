@@ -16,7 +16,7 @@ const UNWRITTEN_KEY: &str = "try0";
 const NEW_KEYS: [&str; 2] = ["try2", "try3"];
 
 /// The pauses between the attempts to write, while the servers elect a leader.
-const PAUSES_MS: [u64; 10] = [250, 250, 500, 1_000, 1_000, 2_000, 3_000, 4_000, 6_000, 0];
+const PAUSES_MS: [u64; 7] = [300, 1_000, 2_000, 3_000, 6_000, 12_000, 0];
 /// How long a request may take.
 const PATIENCE: Span = Span::secs(4);
 /// How long a write may take to become visible, in a store whose reads can be stale.
