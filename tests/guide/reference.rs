@@ -167,6 +167,7 @@ const COMMANDS: [&str; 20] = [
     "run",
     "replay",
     "gate",
+    "cluster",
     "crashes",
     "explore",
     "sweep",

@@ -7,7 +7,6 @@ use seedstorm_model::workload::NoParams;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::promise::Promise;
 use crate::template::Template;
 
 /// The settings under `workload`.
@@ -102,6 +101,17 @@ impl Params {
         let Self { kind, keys, reads, writes, appends, cas, value_bytes, operator, .. } = *self;
         KvParams { kind, keys, reads, writes, appends, cas, value_bytes, operator }
     }
+}
+
+/// What a replicated store promises its clients.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(rename_all = "snake_case")]
+pub enum Promise {
+    /// The store behaves like a single copy of the data.
+    Linearizable,
+    /// Reads may be stale, but no acknowledged write is lost.
+    Durable,
 }
 
 /// An operation that the scenario defines for its clients.

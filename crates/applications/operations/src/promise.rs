@@ -10,20 +10,8 @@ use seedstorm_base::ids::{ClientId, OpId};
 use seedstorm_base::rng::RandomSource;
 use seedstorm_base::time::Span;
 use seedstorm_kv::kv::{Answer, Key, Kv, Op, Reply, Value};
-use serde::{Deserialize, Serialize};
 
-use crate::params::Params;
-
-/// What a replicated store promises its clients.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-#[serde(rename_all = "snake_case")]
-pub enum Promise {
-    /// The store behaves like a single copy of the data.
-    Linearizable,
-    /// Reads may be stale, but no acknowledged write is lost.
-    Durable,
-}
+use crate::params::{Params, Promise};
 
 /// The keys that are written only once begin here, or above those that all clients share.
 const FIRST_OWN_KEY: u32 = 100;

@@ -12,8 +12,9 @@ use serde_json::Value;
 pub(crate) const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../..");
 
 /// Their names, each with its path in the repository.
-pub(crate) const ALL: [(&str, &str); 5] = [
+pub(crate) const ALL: [(&str, &str); 6] = [
     ("etcd", "scenarios/program/etcd.json"),
+    ("cluster", "examples/cluster/Procfile"),
     ("postgres", "scenarios/program/postgres.json"),
     ("zookeeper", "scenarios/program/zookeeper.json"),
     ("shop", "crates/applications/program/benches/seeds/shop"),
@@ -24,6 +25,10 @@ pub(crate) const ALL: [(&str, &str); 5] = [
 /// share one boot.
 pub(crate) fn write(path: &str, directory: &Path, program: &Path) -> io::Result<(&'static str, Span)> {
     let source = Path::new(ROOT).join(path);
+    if source.ends_with("Procfile") {
+        fs::copy(source, directory.join("Procfile"))?;
+        return write_cluster(directory, program);
+    }
     if !source.is_dir() {
         let mut scenario: Value = serde_json::from_str(&fs::read_to_string(source)?)?;
         scenario["boot"]["seeds"] = 100.into();
@@ -37,4 +42,14 @@ pub(crate) fn write(path: &str, directory: &Path, program: &Path) -> io::Result<
     let said = String::from_utf8_lossy(&said);
     let boot = said.split_once("ready after ").and_then(|(_, rest)| rest.split(';').next());
     Ok(("compose.yaml", serde_json::from_value(boot.ok_or_else(|| io::Error::other("`init` has failed"))?.into())?))
+}
+
+/// The scenario that `seedstorm cluster` writes for three members of etcd.
+fn write_cluster(directory: &Path, program: &Path) -> io::Result<(&'static str, Span)> {
+    let output = |args: &[&str]| Command::new(program).args(args).current_dir(directory).output().map(|it| it.stdout);
+    let put = r#"--put=POST /v3/kv/put {"key": "{key}", "value": "{value}"}"#;
+    let get = r#"--get=POST /v3/kv/range {"key": "{key}"}"#;
+    fs::write(directory.join("cluster.yaml"), output(&["cluster", "--ports=12379,22379,32379", put, get, "--print"])?)?;
+    let mut run: Value = serde_json::from_slice(&output(&["run", "cluster.yaml", "--seed=0", "--json"])?)?;
+    Ok(("cluster.yaml", serde_json::from_value(run["scenario"]["boot"]["lasts"].take())?))
 }
