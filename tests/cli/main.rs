@@ -5,6 +5,7 @@ mod browser;
 mod bugs;
 mod call_faults;
 mod clients;
+mod cluster;
 mod compose;
 #[path = "../examples/mod.rs"]
 mod examples;
