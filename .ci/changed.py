@@ -15,6 +15,7 @@ from pathlib import Path
 # Integration tests are named by their target, or by a module in it. These groups take a minute or two each.
 STATE_MACHINES = "digests protocols end_to_end cli::run cli::replay cli::gate cli::shrink cli::losses cli::bugs"
 PROGRAMS = "end_to_end cli::programs cli::restarts cli::snapshots cli::compose::services cli::compose::tests"
+PROGRAMS += " cli::cluster"
 CALLS = "cli::compose::calls cli::compose::accept cli::compose::corpus cli::compose::request_faults"
 COMMANDS = "end_to_end cli::run cli::replay cli::gate cli::shrink cli::input cli::list cli::report cli::truthful"
 COMMANDS += " cli::exported cli::panic cli::violation"
@@ -31,12 +32,13 @@ TESTS = {
     "crates/traffic/account": "cli::compose::stories cli::compose::differences cli::compose::outputs",
     "crates/traffic/suite": "cli::compose::runners cli::compose::suite_results cli::compose::selection",
     "crates/applications": f"{PROGRAMS} {CALLS} cli::verdicts cli::ready cli::compose::volumes cli::compose::trials",
-    "crates/applications/compose": "end_to_end cli::compose",
+    "crates/applications/compose": "end_to_end cli::compose cli::cluster",
     "crates/applications/maelstrom": "cli::maelstrom",
-    "crates/applications/operations": "cli::clients cli::verdicts cli::history",
+    "crates/applications/operations": "cli::clients cli::verdicts cli::history cli::cluster",
     "crates/applications/search": "end_to_end cli::anchors cli::search cli::guided",
     "crates/commands/campaign": f"{COMMANDS} {CALLS} protocols cli::search cli::compose::shrinking",
     "crates/commands/cli": f"{COMMANDS} {CALLS} guide cli::first_steps cli::history cli::compose::stories",
+    "crates/commands/cli/src/commands/cluster": "cli::cluster",
     "crates/commands/cli/src/sweep": "end_to_end cli::sweep cli::compose::sweeps",
     "crates/commands/cli/src/report/sweep": "end_to_end cli::sweep cli::compose::sweeps",
     "crates/commands/cli/src/commands/sweep": "end_to_end cli::sweep cli::compose::sweeps",

@@ -21,33 +21,27 @@ const MIXTURES: u64 = 7;
 /// In one of this many runs, partitions also cut the links of the clients.
 const CUTS_CLIENTS_EVERY: u64 = 5;
 
-/// The faults of a mixture. `victim` is the target of those that strike one node again and again.
-fn mixture(number: u64, victim: &Value) -> Value {
-    let shapes = ["isolate", "isolate", "isolate", "isolate", "halves", "one_way", "bridge", "link"];
-    let partition = |every: &str| json!({ "every": every, "lasts": ["1s", "4s"], "shapes": shapes });
-    let stop = |every: &str, longest: &str| json!({ "every": every, "down": ["0ms", longest] });
-    let delay = json!({ "every": "1s", "lasts": ["1s", "3s"], "by": ["0ms", "200ms"], "shapes": ["link", "isolate"] });
+/// The faults of a mixture. The most productive ones come first.
+fn mixture(number: u64) -> Value {
+    let (isolate, mixed) = (&["isolate"], &["isolate", "isolate", "isolate", "one_way", "bridge", "link"]);
+    let partition = |every: &str, shapes: &[&str]| json!({ "every": every, "lasts": ["1s", "4s"], "shapes": shapes });
+    let restart = |every: &str| json!({ "every": every, "down": ["0ms", "100ms"] });
+    // Slow links widen the moments between an election and the first commit.
+    let delay = json!({ "every": "1ms", "lasts": "16s", "by": ["0ms", "40ms"], "shapes": ["all"] });
     match number {
         // A leader that is cut off goes on serving, and its log diverges.
-        0 => json!({ "partition": partition("500ms") }),
-        // What no node has synced is lost.
-        1 => json!({ "power": stop("3s", "500ms"), "crash": stop("3s", "1s") }),
-        // A leader wakes up, and does not know that it was deposed.
-        2 => json!({ "pause": { "every": "500ms", "lasts": ["1s", "8s"] }, "partition": partition("10s") }),
-        // A node forgets its term, its vote or its log while it is a part of a bare majority.
-        3 => json!({ "kill": stop("1s", "500ms"), "partition": partition("1500ms"), "delay": delay }),
-        4 => json!({ "crash": stop("1s", "500ms"), "partition": partition("1500ms") }),
+        0 => json!({ "partition": partition("100ms", isolate) }),
+        // All nodes restart while one of them is behind.
+        1 => json!({ "power": restart("4s"), "partition": partition("300ms", isolate), "delay": delay }),
         // A node falls behind, gets a snapshot, and restarts from it.
-        5 => json!({
-            "kill": { "every": "2s", "down": ["0ms", "4s"], "who": victim },
-            "power": stop("12s", "500ms"),
-        }),
-        _ => json!({
-            "partition": partition("3s"),
-            "pause": { "every": "6s", "lasts": ["1s", "4s"] },
-            "kill": stop("4s", "2s"),
-            "power": stop("8s", "500ms"),
-        }),
+        2 => json!({ "crash": { "every": "300ms", "down": ["500ms", "3s"] }, "power": restart("4s") }),
+        // A leader wakes up, and does not know that it was deposed.
+        3 => json!({ "pause": { "every": "1500ms", "lasts": ["1s", "8s"] }, "partition": partition("500ms", isolate) }),
+        // What was acknowledged before its sync is lost.
+        4 => json!({ "power": { "every": "2s", "down": ["0ms", "100ms"], "unsynced": "none" } }),
+        // A node forgets its term or its vote while it is a part of a bare majority.
+        5 => json!({ "kill": restart("1s"), "partition": partition("300ms", mixed), "delay": delay }),
+        _ => json!({ "partition": partition("100ms", mixed), "delay": delay }),
     }
 }
 
@@ -62,12 +56,12 @@ pub fn narrow(scenario: &mut Scenario, seed: Seed) -> Result<bool, ScenarioError
         return Ok(false);
     }
     let application = Application::of(scenario)?;
-    let killable: Vec<u32> =
-        application.services.iter().filter(|it| is_exposed(it, "kill")).map(|it| it.node.0).collect();
-    let victim = json!((seed.0 / MIXTURES).checked_rem(killable.len() as u64).map(|place| killable[place as usize]));
     let aimed = |turn: u64| {
-        let Value::Object(mut kinds) = mixture((seed.0 % MIXTURES + turn) % MIXTURES, &victim) else { return None };
-        kinds.retain(|_, spec| spec.get("who") != Some(&Value::Null));
+        let Value::Object(mut kinds) = mixture((seed.0 % MIXTURES + turn) % MIXTURES) else { return None };
+        if !application.services.iter().any(|service| is_exposed(service, "crash")) {
+            let crash = kinds.remove("crash");
+            kinds.extend(crash.map(|spec| ("kill".to_owned(), spec)));
+        }
         aim(&mut kinds, &application);
         Some(kinds).filter(|kinds| !kinds.is_empty())
     };
@@ -78,6 +72,8 @@ pub fn narrow(scenario: &mut Scenario, seed: Seed) -> Result<bool, ScenarioError
     for spec in kinds.values_mut().filter(|spec| spec.get("shapes").is_some()) {
         spec["who"] = json!({ "group": servers });
     }
+    // Anchors are at system calls, where the faults of a busy store would begin anyway, and they cost further runs.
+    kinds.insert("anchored".to_owned(), "0%".into());
     if let Value::Object(stated) = json::to_value(&scenario.faults) {
         kinds.extend(stated);
     }
@@ -123,9 +119,9 @@ mod tests {
     }
 
     #[test]
-    fn the_first_seeds_have_all_kinds_and_some_restart_no_node() {
+    fn the_mixtures_have_all_kinds_and_some_restart_no_node() {
         let all = kinds(&[]);
-        assert_eq!(all[..4].iter().flatten().collect::<BTreeSet<_>>().len(), 6);
+        assert_eq!(all.iter().flatten().collect::<BTreeSet<_>>().len(), 6);
         assert!(all.contains(&BTreeSet::from(["partition", "pause"])));
     }
 

@@ -213,6 +213,13 @@ impl Service {
         format!("{}-{}", self.group, self.index + 1)
     }
 
+    /// The name by which its failures are told apart from those of other services. The servers of a store run one
+    /// program, so they share theirs.
+    #[must_use]
+    pub fn name_in_failures(&self) -> &str {
+        if self.settings.store_requests().is_some() && self.settings.port != 0 { "node" } else { &self.group }
+    }
+
     /// The path in the scenario of one of its settings.
     #[must_use]
     pub fn path(&self, field: &str) -> String {

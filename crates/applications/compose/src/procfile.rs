@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::rc::Rc;
 
+use seedstorm_application::secrets::is_distinctive;
 use seedstorm_base::atomic_file::parent_directory;
 use serde_json::{Map, Value, json};
 
@@ -39,6 +40,8 @@ pub struct Procfile {
     pub env: BTreeMap<String, String>,
     /// The setting `secrets`, which declares these placeholders.
     pub secrets: Map<String, Value>,
+    /// The value of each secret that no other text has by chance, and its placeholder.
+    placeholders: Vec<(String, String)>,
 }
 
 /// Whether a file has the name of a Procfile, such as `Procfile` or `Procfile.dev`.
@@ -110,12 +113,21 @@ impl Procfile {
                 .parse(&read(&file)?, &mut env);
         }
         report.errors.take().into_iter().next().map_or(Ok(()), Err)?;
+        let mut placeholders = Vec::new();
         for (name, value) in &mut env {
-            *value = secrets.conceal_of_service(name, value);
+            let plain = std::mem::replace(value, secrets.conceal_of_service(name, value));
+            placeholders.extend((plain != *value && is_distinctive(&plain)).then(|| (plain, value.clone())));
         }
         let mut scenario = json!({ "params": { "env": env } });
         secrets.declare(&mut scenario, project);
-        Ok(Self { lines, env, secrets: scenario["params"]["secrets"].as_object().cloned().unwrap_or_default() })
+        let secrets = scenario["params"]["secrets"].as_object().cloned().unwrap_or_default();
+        Ok(Self { lines, env, secrets, placeholders })
+    }
+
+    /// A text with placeholders for the secrets of `.env`.
+    #[must_use]
+    pub fn conceal(&self, text: &str) -> String {
+        self.placeholders.iter().fold(text.to_owned(), |text, (value, placeholder)| text.replace(value, placeholder))
     }
 
     /// The value of `$PORT` that the usual runners give the entry at this place.
@@ -156,6 +168,7 @@ mod tests {
         std::fs::write(directory.path().join(".env"), "PORT=7000\r\nAPI_TOKEN=k3y-of-the-store-91\r\n").unwrap();
         let procfile = Procfile::load(&directory.path().join("Procfile"), directory.path()).unwrap();
         assert_eq!((procfile.usual_port(2), &*procfile.env["API_TOKEN"]), (7_200, "[secret:API_TOKEN]"));
+        assert_eq!(procfile.conceal("./db --token k3y-of-the-store-91 7000"), "./db --token [secret:API_TOKEN] 7000");
         assert!(procfile.secrets.contains_key("API_TOKEN"));
     }
 }

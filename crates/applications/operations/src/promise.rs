@@ -17,6 +17,8 @@ use crate::params::{Params, Promise};
 const FIRST_OWN_KEY: u32 = 100;
 /// With the promise `linearizable`, one in this many operations writes such a key.
 const OWN_KEY_EVERY: u64 = 8;
+/// One in this many compare-and-sets expects a value that was replaced, and must fail.
+const OUTDATED_EVERY: u64 = 3;
 /// The numbers of final operations begin here.
 const FIRST_FINAL: u64 = 90_000;
 /// How long a client waits before it repeats a final operation.
@@ -39,8 +41,9 @@ pub(crate) struct PromiseLoad {
     shared: Kv,
     first_own_key: u32,
     clients: u64,
-    /// The value that each key was last known to have, so that a compare-and-set often succeeds.
+    /// The value that each key was last known to have, so that a compare-and-set often succeeds, and the one before.
     latest: BTreeMap<Key, Value>,
+    earlier: BTreeMap<Key, Value>,
     finales: BTreeMap<ClientId, Finale>,
 }
 
@@ -57,6 +60,7 @@ impl PromiseLoad {
             first_own_key: FIRST_OWN_KEY.max(params.keys),
             clients: params.clients.into(),
             latest: BTreeMap::new(),
+            earlier: BTreeMap::new(),
             finales: BTreeMap::new(),
         })
     }
@@ -79,7 +83,8 @@ impl PromiseLoad {
         match self.shared.draw(client, n, rng) {
             Op::Get(key) => Op::Get(key),
             Op::Cas { key, .. } if self.latest.contains_key(&key) => {
-                Op::Cas { key, old: self.latest[&key].clone(), new }
+                let old = self.earlier.get(&key).filter(|_| rng.below(OUTDATED_EVERY) == 0);
+                Op::Cas { key, old: old.unwrap_or(&self.latest[&key]).clone(), new }
             }
             Op::Append(key, _) => Op::Append(key, new),
             other => Op::Put(other.key(), new),
@@ -95,11 +100,16 @@ impl PromiseLoad {
             (Op::Get(key), _) if is_final => _ = finale.unread.remove(key),
             (Op::Put(key, value), _) | (Op::Cas { key, new: value, .. }, Answer::Swapped) => {
                 finale.unread.insert(*key);
-                self.latest.insert(*key, value.clone());
+                self.learn(*key, value);
             }
-            (Op::Get(key), Answer::Value(Some(value))) => _ = self.latest.insert(*key, value.clone()),
+            (Op::Get(key), Answer::Value(Some(value))) => self.learn(*key, value),
             _ => {}
         }
+    }
+
+    fn learn(&mut self, key: Key, value: &Value) {
+        let replaced = self.latest.insert(key, value.clone()).filter(|old| old != value);
+        self.earlier.extend(replaced.map(|old| (key, old)));
     }
 
     /// The `n`-th final operation of a client, and how long it waits before that.
@@ -157,11 +167,13 @@ mod tests {
     }
 
     #[test]
-    fn a_compare_and_set_expects_the_latest_value() {
+    fn a_compare_and_set_expects_the_latest_value_or_the_one_before() {
         let mut load = load(Promise::Linearizable);
-        load.on_reply(ID, &Op::Put(Key(0), "known".into()), &Reply::Answer(Answer::Done));
-        let swaps = (0..500).map(|n| draw(&load, 0, n)).filter(|op| matches!(op, Op::Cas { .. }));
+        for value in ["first", "older", "newer"] {
+            load.on_reply(ID, &Op::Put(Key(0), value.into()), &Reply::Answer(Answer::Done));
+        }
+        let swaps = (0..1_000).map(|n| draw(&load, 0, n)).filter(|op| matches!(op, Op::Cas { .. }));
         let expected: BTreeSet<String> = swaps.map(|op| op.to_string()[..12].to_owned()).collect();
-        assert_eq!(Vec::from_iter(expected), ["cas k0 known"]);
+        assert_eq!(Vec::from_iter(expected), ["cas k0 newer", "cas k0 older"]);
     }
 }

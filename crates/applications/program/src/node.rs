@@ -151,6 +151,7 @@ impl Role {
         program.command.container.all_mounts.clone_from(&cluster.all_mounts);
         let mut params = BootParams::new(program, &cluster.hosts, disk, io);
         params.volumes = volumes;
+        cluster.application.service(node).name_in_failures().clone_into(&mut params.group);
         params.choose_slot(TurnContext::of(io, false));
         Self::Server(Box::new(CachedServer::new(params, &disk.seen, forks)))
     }

@@ -17,7 +17,7 @@ pub(super) fn evidence(application: &Application, service: &Service, end: &Progr
     let may_have_role = is_orchestrated && end.exit == Exit::Code(0) && service.settings.restart.is_none();
     let hint_on_path = end.hint_on_path().filter(|_| application.naming == Naming::Cluster);
     let failure = ServiceExit {
-        service: &service.group,
+        service: service.name_in_failures(),
         host: &host,
         exit: end.exit,
         program: &end.program,

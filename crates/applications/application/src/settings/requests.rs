@@ -103,6 +103,10 @@ impl StoreRequests {
             if kind == RequestKind::Redis && request.split_whitespace().nth(1).is_some_and(|it| it.contains("://")) {
                 return error(format!("leave out the scheme and the host, as in '{example}'"));
             }
+            let first = request.split_whitespace().next().unwrap_or_default();
+            if ["get", "put", "post", "set"].contains(&first) {
+                return error(format!("write {} in capitals, or give the path of the program", first.to_uppercase()));
+            }
             if kind != self.kind() {
                 return error(format!("this is {}, but the put is {}; use one kind", kind.name(), self.kind().name()));
             }
@@ -155,6 +159,7 @@ mod tests {
             ("PUT /{key} {value}", "GET /{key}/{value}", "get", "has no {value}"),
             ("PUT http://db/{key} {value}", "GET /{key}", "put", "leave out the scheme"),
             ("PUT /{key} {value}", "ctl get {key}", "get", "use one kind"),
+            ("set {key} {value}", "get {key}", "put", "SET in capitals"),
             ("ctl '{key} {value}", "ctl {key}", "put", "not closed"),
         ] {
             let error = StoreRequests { put: put.into(), get: get.into(), cas: None }.check().unwrap_err();

@@ -13,6 +13,11 @@ pub struct StoreTest {
     pub has_cas: bool,
     /// The kinds of fault that it leaves out.
     pub exempt: Vec<String>,
+    /// The services to which clients send no requests.
+    pub unasked: Vec<String>,
+    /// The text of its scenario, if these are the results of a shard and no file has that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub scenario: Option<String>,
 }
 
 impl StoreTest {
@@ -21,7 +26,11 @@ impl StoreTest {
     pub fn of(scenario: &Value) -> Option<Self> {
         let params = &scenario["params"];
         let requests = params["client"].get("requests").filter(|_| scenario["protocol"] == PROTOCOL)?;
+        let is_named = |name: &&String| params["servers"].as_array().is_none_or(|all| all.iter().any(|it| it == *name));
+        let groups = scenario["nodes"].as_object().into_iter().flat_map(|groups| groups.keys());
         Some(Self {
+            unasked: groups.filter(|name| *name != "client" && !is_named(name)).cloned().collect(),
+            scenario: None,
             checks_reads: scenario["workload"]["promise"] != "durable",
             has_cas: requests["cas"].is_string(),
             exempt: serde_json::from_value(params["exempt"].clone()).unwrap_or_default(),

@@ -92,6 +92,10 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     args.check()?;
     let (files, trials) = (&options.failure_args.open()?, Trials { args, runners });
     let cluster = Cluster::read(args)?;
+    let lacks_host = |line: &str| !line.contains("{host}");
+    if cluster.launch.is_none() && args.client_lines().any(lacks_host) {
+        console.print_note("commands run beside the services of a Compose file, and reach them at {host} and {port}");
+    }
     if args.ports.is_empty() || args.put.is_none() {
         return Err(ports::advise(&trials, &cluster));
     }
@@ -113,6 +117,9 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     progress.finish();
     let mut results = ended?.into_results();
     results.corpus = corpus;
+    if let Some(store) = results.scenarios[0].store.as_mut().filter(|_| options.shard.is_some()) {
+        store.scenario = Some(cluster.scenario(args));
+    }
     console.print(&text::details(&results.scenarios[0], options.outputs.verbose, console.format()));
     if options.open {
         open_first_report(&results, console);

@@ -74,7 +74,10 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         if Path::new(&scenario.file).metadata().is_ok_and(|about| !about.is_file()) {
             return Err(CliError::input(format!("{}: this is not a regular file", scenario.file)));
         }
-        let mut document = seedstorm_campaign::shipped::load_only(Path::new(&scenario.file), &scenario.only)?;
+        let mut document = match scenario.store.as_ref().and_then(|store| store.scenario.as_deref()) {
+            Some(text) => seedstorm_campaign::formats::load_text(text)?,
+            None => seedstorm_campaign::shipped::load_only(Path::new(&scenario.file), &scenario.only)?,
+        };
         scenario.bug.iter().for_each(|bug| document.inject_bug(bug));
         SetArgs::stored(&scenario.set)?.apply(&mut document, runners)?;
         let usual = Frequencies::load(&document).map_err(CliError::input)?.filter(|_| scenario.set.is_empty());

@@ -52,6 +52,8 @@ struct Store {
     /// The place of the server to which each client sends its next write, and of the one that has accepted the last.
     next_writers: RefCell<BTreeMap<ClientId, usize>>,
     last_writer: Cell<Option<usize>>,
+    /// The key of the last write that was acknowledged.
+    last_key: RefCell<String>,
     /// The requests that are not in the records yet: the place of the server, whether it was a read, and the error.
     results: RefCell<Vec<(usize, bool, Result<(), String>)>>,
 }
@@ -125,6 +127,9 @@ impl Operation<'_> {
                 let place = channel.servers.iter().position(|it| it.node == server).unwrap_or(place);
                 next_writers.borrow_mut().insert(self.id.client, place);
                 last_writer.set(Some(place));
+                if let Request::Put { key, .. } = request {
+                    self.store.last_key.replace(key.to_owned());
+                }
                 return Reply::Answer(answer);
             }
             last_writer.set(last_writer.get().filter(|&last| last != place));
@@ -151,7 +156,8 @@ impl Operation<'_> {
                 Reading::Value(Some(self.store.words.borrow().value(&word)))
             }
             (Ok(response), None) if self.known.missing.include(response) => {
-                let is_certain = response.is_specific() || self.confirms_absence(key, place).await;
+                let is_clear = response.is_specific() && self.store.workload.promise != Some(Promise::Durable);
+                let is_certain = is_clear || self.confirms_absence(key, place).await;
                 if is_certain { Reading::Value(None) } else { Reading::Other }
             }
             (Ok(_), _) => Reading::Other,
@@ -161,10 +167,11 @@ impl Operation<'_> {
         reading
     }
 
-    /// Some stores answer for a missing key with a plain error. It counts if the server returns the value of another
-    /// key, and then gives that error again.
+    /// Some stores answer for a missing key with a plain error, and a follower may not have any key. The answer counts
+    /// if the server returns the value of the key that was written last, and then gives that answer again.
     async fn confirms_absence(&self, key: &str, place: usize) -> bool {
-        self.ask(Request::Get { key: warm_up::KEY }, place).await.is_ok_and(|it| it.word().is_some())
+        let last = self.store.last_key.borrow().clone();
+        self.ask(Request::Get { key: &last }, place).await.is_ok_and(|it| it.word().is_some())
             && self.ask(Request::Get { key }, place).await.is_ok_and(|it| self.known.missing.include(&it))
     }
 
@@ -195,8 +202,9 @@ impl Operation<'_> {
                 match self.read_at(key, place).await {
                     Reading::Value(None) => is_missing = true,
                     Reading::Value(value) => return Reply::Answer(Answer::Value(value)),
-                    Reading::Other => {}
-                    Reading::Silence => have_answered = false,
+                    // Only the leader of such a store answers reads.
+                    Reading::Other if !self.known.all_read => {}
+                    Reading::Other | Reading::Silence => have_answered = false,
                 }
             }
             if !is_missing || !have_answered {
@@ -241,8 +249,9 @@ impl StoreClients {
             Means::Commands(processes) => Transport::Commands(processes),
         };
         let (now, wakes_at, known, words, next_writers, last_writer, results) = Default::default();
+        let last_key = warm_up::KEY.to_owned().into();
         let channel = Channel { requests: secrets.reveal_in(requests), servers, transport, secrets, now, wakes_at };
-        let store = Store { channel, workload, known, words, next_writers, last_writer, results };
+        let store = Store { channel, workload, known, words, next_writers, last_writer, last_key, results };
         Self { store: Rc::new(store), warm_up: None, open: BTreeMap::new() }
     }
 

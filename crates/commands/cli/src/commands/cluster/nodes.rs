@@ -47,7 +47,7 @@ pub(super) struct Cluster {
     pub(super) launch: Option<Launch>,
 }
 
-fn node_of(start: &StartLine, file: &Path) -> Result<Node, CliError> {
+fn node_of(start: &StartLine, all: &[StartLine], file: &Path) -> Result<Node, CliError> {
     let refuse = |why: String| Err(CliError::input(format!("{}:{}: {why}", file.display(), start.line)));
     if start.name == "client" {
         return refuse("seedstorm's clients run on a machine called client; rename this node".to_owned());
@@ -58,7 +58,11 @@ fn node_of(start: &StartLine, file: &Path) -> Result<Node, CliError> {
     }
     // It becomes the name of a machine.
     let prefix = if start.name.starts_with(|first: char| first.is_ascii_alphabetic()) { "" } else { "node" };
-    Ok(Node { name: format!("{prefix}{}", start.name), start: Some(start.clone()), ..Node::default() })
+    let name = format!("{prefix}{}", start.name);
+    if name != start.name && all.iter().any(|other| other.name.eq_ignore_ascii_case(&name)) {
+        return refuse(format!("a name must begin with a letter, and {name} is taken; rename this node"));
+    }
+    Ok(Node { name, start: Some(start.clone()), ..Node::default() })
 }
 
 impl Cluster {
@@ -78,7 +82,8 @@ impl Cluster {
         }
         let directory = parent_directory(&file).to_owned();
         let procfile = Procfile::load(&file, &directory).map_err(|error| placed(error, None))?;
-        let nodes = procfile.lines.iter().map(|start| node_of(start, &file)).collect::<Result<_, _>>()?;
+        let nodes =
+            procfile.lines.iter().map(|start| node_of(start, &procfile.lines, &file)).collect::<Result<_, _>>()?;
         Ok(Self { file, nodes, launch: Some(Launch { procfile, directory, is_in_order: true }) })
     }
 

@@ -57,17 +57,17 @@ impl Args {
     }
 
     /// The requests that are commands.
-    fn client_lines(&self) -> impl Iterator<Item = &str> {
+    pub(super) fn client_lines(&self) -> impl Iterator<Item = &str> {
         [&self.put, &self.get, &self.cas].into_iter().flatten().filter(|_| self.has_commands()).map(String::as_str)
     }
 
     fn workload(&self, yaml: &mut Yaml) {
         yaml.section(0, "workload");
         yaml.entry(1, "promise", self.promise.as_str());
-        yaml.entry(1, "clients", 6);
+        yaml.entry(1, "clients", 12);
         yaml.entry(1, "ops", if self.has_commands() { OPERATIONS_BY_COMMANDS } else { OPERATIONS });
         if self.promise != "durable" {
-            yaml.entry(1, "keys", 2);
+            yaml.entry(1, "keys", 4);
             yaml.entry(1, "appends", 0);
             yaml.entry(1, "cas", if self.cas.is_some() { 2 } else { 0 });
         }
@@ -93,10 +93,15 @@ impl Cluster {
         }
         // Timeouts that were chosen on localhost may allow for little more.
         yaml.entry(0, "network", json!({ "latency": ["100us", "1ms"] }));
+        yaml.entry(0, "disk", json!({ "sync": ["1ms", "10ms"] }));
         // A restart from a snapshot has clocks that are behind, and leases read them.
         yaml.entry(0, "boot", json!({ "snapshot_every": "0s" }));
         yaml.entry(0, "run_for", "16s");
         yaml.0
+    }
+
+    fn conceal(&self, text: &str) -> String {
+        self.launch.as_ref().map_or_else(|| text.to_owned(), |launch| launch.procfile.conceal(text))
     }
 
     /// Adds the settings of clients and faults.
@@ -108,7 +113,7 @@ impl Cluster {
         yaml.entry(depth, "wait_for_ports", json!([]));
         yaml.section(depth, "client");
         yaml.section(depth + 1, "requests");
-        requests.all().for_each(|(field, request)| yaml.entry(depth + 2, field, request));
+        requests.all().for_each(|(field, request)| yaml.entry(depth + 2, field, self.conceal(request)));
         yaml.entry(depth, "fault_level", "cluster");
         let exempt: &[&str] = match (args.no_restarts, args.no_power_failures) {
             (true, _) => &["kill"],
@@ -125,7 +130,9 @@ impl Cluster {
         if first.is_some_and(|first| first.name == node.name) && !args.setup.is_empty() {
             yaml.section(2, "tests");
             for line in &args.setup {
-                yaml.item(3, &json!({ "command": command(line), "when": "first" }));
+                let port = node.port.map_or_else(|| "{port}".to_owned(), |port| port.to_string());
+                let line = self.conceal(line).replace("{host}", "127.0.0.1").replace("{port}", &port);
+                yaml.item(3, &json!({ "command": command(&line), "when": "first" }));
             }
         }
     }
@@ -173,7 +180,7 @@ impl Cluster {
         yaml.section(0, "params_of");
         for (place, (node, line)) in starts.enumerate() {
             yaml.section(1, &node.name);
-            yaml.entry(2, "command", command(line));
+            yaml.entry(2, "command", command(&self.conceal(line)));
             if let Some(port) = node.variable {
                 let own: BTreeMap<_, _> =
                     env.clone().into_iter().chain([("PORT".to_owned(), port.to_string())]).collect();
@@ -197,11 +204,9 @@ impl Cluster {
             let file = Some(cluster.file.display().to_string());
             match (option_of(&error.path), cluster.nodes.iter().find(is_its).and_then(|node| node.start.as_ref())) {
                 (Some(option), _) => ScenarioError::new(option, error.message),
-                (None, Some(start)) => ScenarioError {
-                    file,
-                    place: Some((start.line, 1)),
-                    ..ScenarioError::new(&start.name, error.message)
-                },
+                (None, Some(start)) => {
+                    ScenarioError { file, place: Some((start.line, 1)), ..ScenarioError::new(&start.name, error.message) }
+                }
                 (None, None) => match loaded.add_place(error) {
                     located if cluster.launch.is_none() && located.file != loaded.file().map(str::to_owned) => located,
                     located => ScenarioError { file, place: None, ..located },

@@ -12,10 +12,12 @@ pub(super) fn limits(scenario: &ScenarioResults) -> Vec<(&'static str, String)> 
     let Some(store) = scenario.store.as_ref().filter(|_| scenario.verdict() == CampaignVerdict::Holds) else {
         return Vec::new();
     };
-    let StoreTest { checks_reads, has_cas, exempt } = store;
+    let StoreTest { checks_reads, has_cas, exempt, unasked, .. } = store;
+    let requests = format!("requests to {}", unasked.join(" and "));
     let lacks = |kind: &str| exempt.iter().any(|it| it == kind);
     let untried = [
         (!checks_reads, "whether reads are stale"),
+        (!unasked.is_empty(), &requests),
         (lacks("kill"), "restarts"),
         (lacks("kill") || lacks("power"), "power failures"),
         (true, "membership changes"),
@@ -30,8 +32,14 @@ pub(super) fn limits(scenario: &ScenarioResults) -> Vec<(&'static str, String)> 
 
 /// How to look for other bugs, if the store may not promise what this finding violates.
 pub(super) fn advice(finding: &Finding, scenario: &ScenarioResults) -> Option<&'static str> {
-    let needs = scenario.store.as_ref().and(finding.answer())?.needs?;
-    match (needs, finding.name()) {
+    let (store, kept) = (scenario.store.as_ref()?, finding.kept.as_ref()?);
+    // Without a diagnosis, it is only known whether any fault has preceded the violation.
+    let is_before_faults = kept.last_faults.is_empty().then_some(Needs::NoFault);
+    match (finding.answer().map_or(is_before_faults, |answer| answer.needs)?, finding.name()) {
+        (Needs::NoFault, "linearizable") if store.has_cas => Some(
+            "results are wrong without any fault, which hides others; if the store allows stale reads, use `--promise \
+             durable` without `--cas`",
+        ),
         (Needs::NoFault, "linearizable") => Some(
             "reads are stale without any fault, which hides other wrong results; to look for lost writes, use \
              `--promise durable` (in a scenario, `promise: durable` under `workload`)",
