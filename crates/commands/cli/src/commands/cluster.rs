@@ -4,18 +4,15 @@ mod host;
 mod nodes;
 mod ports;
 mod scenario;
+mod trial;
 mod yaml;
 
 use std::path::PathBuf;
 use std::time::Instant;
 
 use seedstorm_application::spec::PROTOCOL;
-use seedstorm_base::rng::Seed;
-use seedstorm_campaign::campaign::Job;
 use seedstorm_campaign::runner::Runner;
-use seedstorm_kernel::activity;
 use seedstorm_kernel::runner::runner_named;
-use seedstorm_kernel::scenario::Scenario;
 
 use crate::options::ci_output::open_first_report;
 use crate::options::corpus;
@@ -25,9 +22,9 @@ use crate::report::campaign::text;
 use crate::terminal::console::Console;
 use crate::terminal::error::CliError;
 use crate::terminal::exit::Exit;
-use crate::terminal::interrupt;
 use crate::terminal::progress::Progress;
 use nodes::Cluster;
+use trial::Trials;
 
 /// Test a replicated store, from the start lines of its nodes
 ///
@@ -64,6 +61,9 @@ pub(crate) struct Args {
     /// repeated
     #[arg(long, value_name = "COMMAND")]
     setup: Vec<String>,
+    /// Start all nodes at once. By default, each waits until the one before it listens
+    #[arg(long)]
+    start_together: bool,
     /// Leave out power failures, for a store that does not sync its files
     #[arg(long)]
     no_power_failures: bool,
@@ -90,7 +90,7 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     let (started, options) = (Instant::now(), &args.options);
     runner_named(runners, PROTOCOL).map_err(|error| CliError::input(error.message))?;
     args.check()?;
-    let (files, trials) = (&options.failure_args.open()?, Trials { args, runners });
+    let (files, trials) = (&options.failure_args.open()?, Trials { args, runners, started });
     let cluster = Cluster::read(args)?;
     let lacks_host = |line: &str| !line.contains("{host}");
     if cluster.launch.is_none() && args.client_lines().any(lacks_host) {
@@ -99,8 +99,8 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     if args.ports.is_empty() || args.put.is_none() {
         return Err(ports::advise(&trials, &cluster));
     }
-    let (cluster, trial) = trials.first_passing(ports::assign(&trials, &cluster))?;
-    cluster.notes().iter().chain(&trial.notes).for_each(|note| console.print_note(note));
+    let (cluster, trial) = trials.first_passing(ports::assign(&trials, &cluster)?)?;
+    cluster.notes(args).iter().chain(&trial.notes).for_each(|note| console.print_note(note));
     if args.print {
         console.write_stdout(&cluster.scenario(args));
         return Ok(Exit::Holds);
@@ -142,52 +142,5 @@ impl Args {
         checked.map_err(|error| {
             CliError::input(format!("{}: {}", scenario::option_of(&error.field).unwrap_or_default(), error.message))
         })
-    }
-}
-
-/// A trial run that has passed.
-struct Trial<'e> {
-    job: Job<'e>,
-    /// The scenario with what the trial run has found out.
-    completed: Scenario,
-    notes: Vec<String>,
-}
-
-/// Makes trial runs.
-struct Trials<'a, 'e> {
-    args: &'a Args,
-    runners: &'a [&'e dyn Runner],
-}
-
-impl<'e> Trials<'_, 'e> {
-    fn run(&self, cluster: &Cluster) -> Result<Trial<'e>, CliError> {
-        let (mut document, options) = (cluster.document(self.args)?, &self.args.options);
-        let mut notes = document.origin().map(|origin| origin.notes.clone()).unwrap_or_default();
-        if cluster.has_ports() {
-            options.faults.apply(&mut document)?;
-            notes.extend(options.settings.apply(&mut document, self.runners)?);
-        }
-        let job = Job::new(self.runners, document)?;
-        if job.missing().is_some() {
-            return Err(job.all_missing().into());
-        }
-        let prepared = activity::cancellable(Some(interrupt::stop_flag()), || job.prepare(Seed(0)));
-        if interrupt::stop_flag().load(std::sync::atomic::Ordering::Relaxed) {
-            return Err(CliError::new(Exit::Interrupted, "interrupted during the trial run"));
-        }
-        Ok(Trial { completed: prepared?.0, job, notes })
-    }
-
-    /// The first of these ways to start a cluster that passes its trial run, or else the error of the first.
-    fn first_passing(&self, clusters: Result<Vec<Cluster>, CliError>) -> Result<(Cluster, Trial<'e>), CliError> {
-        let mut errors = Vec::new();
-        for cluster in clusters? {
-            match self.run(&cluster) {
-                Ok(trial) => return Ok((cluster, trial)),
-                Err(error) if error.exit == Exit::Interrupted => return Err(error),
-                Err(error) => errors.push(error),
-            }
-        }
-        Err(errors.swap_remove(0))
     }
 }

@@ -23,7 +23,7 @@ use crate::terminal::units::wall_time;
 pub(crate) const DEFAULT_SEEDS: u64 = 1_000;
 
 /// How long the test of a replicated store runs if no option limits it. All of its work ends within two minutes.
-const CLUSTER_TIME: Duration = Duration::from_secs(117).saturating_sub(GRACE);
+pub(crate) const CLUSTER_TIME: Duration = Duration::from_secs(117).saturating_sub(GRACE);
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct GateOptions {
@@ -151,7 +151,8 @@ impl GateOptions {
             asked: self.requested_seeds(job),
             shard: self.shard,
             changes: Changes { set: self.settings.texts(), only: self.only.services.clone(), ..Changes::default() },
-            is_guided: time.is_some() && self.seeds.is_none() && !self.no_guided_search,
+            // The branches of a run with clients begin at its start, so further seeds find more.
+            is_guided: time.is_some() && self.seeds.is_none() && !self.no_guided_search && !is_cluster(job),
             limit: match time {
                 Some(time) if is_strict => TimeLimit::Strict(Instant::now() + time),
                 Some(time) => TimeLimit::ForSeeds(Instant::now() + time),

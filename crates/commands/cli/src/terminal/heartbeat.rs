@@ -76,7 +76,7 @@ pub(crate) fn slow_run() -> Option<String> {
     activity::slowest().as_ref().map(describe)
 }
 
-pub(super) fn describe(SlowRun { at, busiest, .. }: &SlowRun) -> String {
+pub(crate) fn describe(SlowRun { at, busiest, .. }: &SlowRun) -> String {
     let busiest = busiest.as_ref().map(|BusyProgram { program, host, call }| {
         let does = call.as_ref().map_or_else(|| "computes".to_owned(), |call| format!("calls {call}"));
         format!(", where the busiest program is {program} on {host}, which mostly {does}")

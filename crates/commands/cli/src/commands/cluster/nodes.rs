@@ -71,7 +71,7 @@ impl Cluster {
             || Some(args.file.join("Procfile")).filter(|it| it.is_file()).or_else(|| compose::file_in(&args.file));
         let file = args.file.is_dir().then(in_directory).flatten().unwrap_or_else(|| args.file.clone());
         if formats::is_yaml(&file) {
-            return Self::of_compose(file, &args.options.only.services);
+            return Self::of_compose(file, args);
         }
         if !file.exists() {
             let advice = "write a line such as `node0: ./store --port 7000` for each node, or name a Compose file";
@@ -84,17 +84,20 @@ impl Cluster {
         let procfile = Procfile::load(&file, &directory).map_err(|error| placed(error, None))?;
         let nodes =
             procfile.lines.iter().map(|start| node_of(start, &procfile.lines, &file)).collect::<Result<_, _>>()?;
-        Ok(Self { file, nodes, launch: Some(Launch { procfile, directory, is_in_order: true }) })
+        Ok(Self { file, nodes, launch: Some(Launch { procfile, directory, is_in_order: !args.start_together }) })
     }
 
-    fn of_compose(file: PathBuf, only: &[String]) -> Result<Self, CliError> {
+    fn of_compose(file: PathBuf, args: &Args) -> Result<Self, CliError> {
         if formats::has_version_line(&file) {
             return Err(CliError::input(format!(
                 "{0}: this is a scenario; run it with `seedstorm gate {0}`",
                 file.display()
             )));
         }
-        let document = shipped::load_only(&file, only)?;
+        if args.start_together {
+            return Err(CliError::input("--start-together needs a Procfile; a Compose file has depends_on"));
+        }
+        let document = shipped::load_only(&file, &args.options.only.services)?;
         let node = |(name, settings): (&String, &serde_json::Value)| {
             let ports: Vec<PublishedPort> = json::from_value(&settings["published_ports"]).unwrap_or_default();
             let published = ports.iter().filter_map(|port| Some((port.published?, port.target))).collect();
@@ -137,19 +140,19 @@ impl Cluster {
         if project_path(&launch.directory) != "." {
             all.push(Self { launch: Some(Launch { directory: ".".into(), ..launch.clone() }), ..first.clone() });
         }
-        if self.nodes.len() > 1 {
+        if self.nodes.len() > 1 && launch.is_in_order {
             all.push(Self { launch: Some(Launch { is_in_order: false, ..launch.clone() }), ..first });
         }
         all
     }
 
     /// Says how this variant differs from the usual one.
-    pub(super) fn notes(&self) -> Vec<String> {
+    pub(super) fn notes(&self, args: &Args) -> Vec<String> {
         let Some(launch) = &self.launch else { return Vec::new() };
         let is_moved = launch.directory != parent_directory(&self.file);
         let notes = [
             (
-                !launch.is_in_order,
+                !launch.is_in_order && !args.start_together,
                 "the nodes start together, because the store did not come up when they started in turn",
             ),
             (is_moved, "the nodes start in the working directory, because they did not come up beside the Procfile"),

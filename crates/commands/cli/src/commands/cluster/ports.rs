@@ -3,8 +3,9 @@
 use seedstorm_application::event::LINE_BREAK;
 use seedstorm_application::spec::Application;
 
+use super::Args;
 use super::nodes::{Cluster, Node};
-use super::{Args, Trials};
+use super::trial::Trials;
 use crate::terminal::error::CliError;
 use crate::terminal::shell::{command, quote};
 
@@ -32,7 +33,7 @@ impl Cluster {
 
 /// Starts the nodes without clients. Returns the variant that has started, and the ports of each node.
 fn listening(trials: &Trials<'_, '_>, cluster: &Cluster) -> Result<(Cluster, Vec<Vec<u16>>), CliError> {
-    let (cluster, trial) = trials.first_passing(Ok(cluster.variants()))?;
+    let (cluster, trial) = trials.first_passing(cluster.variants())?;
     let application = Application::of(&trial.completed)?;
     let of_node =
         |node: &Node| application.services.iter().find(|it| it.group == node.name)?.settings.wait_for_ports.clone();
@@ -75,7 +76,11 @@ fn command_with(args: &Args, ports: &[u16]) -> String {
     if args.promise == "durable" {
         option("--promise", &args.promise);
     }
-    let flags = [(args.no_power_failures, "--no-power-failures"), (args.no_restarts, "--no-restarts")];
+    let flags = [
+        (args.start_together, "--start-together"),
+        (args.no_power_failures, "--no-power-failures"),
+        (args.no_restarts, "--no-restarts"),
+    ];
     words.extend(flags.iter().filter(|(is_given, _)| *is_given).map(|(_, flag)| (*flag).to_owned()));
     command(&words.join(" ")) + &args.options.only.suffix()
 }

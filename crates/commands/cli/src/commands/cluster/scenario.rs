@@ -204,9 +204,11 @@ impl Cluster {
             let file = Some(cluster.file.display().to_string());
             match (option_of(&error.path), cluster.nodes.iter().find(is_its).and_then(|node| node.start.as_ref())) {
                 (Some(option), _) => ScenarioError::new(option, error.message),
-                (None, Some(start)) => {
-                    ScenarioError { file, place: Some((start.line, 1)), ..ScenarioError::new(&start.name, error.message) }
-                }
+                (None, Some(start)) => ScenarioError {
+                    file,
+                    place: Some((start.line, 1)),
+                    ..ScenarioError::new(&start.name, error.message)
+                },
                 (None, None) => match loaded.add_place(error) {
                     located if cluster.launch.is_none() && located.file != loaded.file().map(str::to_owned) => located,
                     located => ScenarioError { file, place: None, ..located },
