@@ -51,7 +51,15 @@ fn a_correct_store_holds_and_the_pass_says_what_was_not_tried() {
     let files = lab.files();
     let said = run(&lab, &format!("cluster Procfile {PORTS} {SHORT} --seeds 4"), &HTTP);
     assert_says(&said, 0, &["HOLDS: no failure in 4 seeds", "operations succeeded", "in another process: identical"]);
-    assert_says(&said, 0, &["not tried membership changes", "compare-and-set (--cas)", "a small limit for its log"]);
+    assert_says(
+        &said,
+        0,
+        &[
+            "not tried 3 of the 7 mixtures of faults, membership changes",
+            "compare-and-set (--cas)",
+            "a small limit for its log",
+        ],
+    );
     assert_eq!(lab.files(), files, "the nodes write their logs to their own disks");
 }
 
@@ -61,7 +69,7 @@ fn stale_reads_without_a_fault_suggest_a_weaker_promise_which_holds() {
     let said = cluster(&lab, "--seeds 1 --no-shrink", &HTTP);
     assert_says(&said, 1, &["VIOLATED: linearizable", "reads are stale without any fault", "`--promise durable`"]);
     let said = cluster(&lab, "--seeds 2 --promise durable", &HTTP);
-    assert_says(&said, 0, &["HOLDS", "not tried whether reads are stale"]);
+    assert_says(&said, 0, &["HOLDS", "not tried whether reads are stale, pauses"]);
 }
 
 #[test]
@@ -103,6 +111,12 @@ fn requests_may_be_commands() {
 #[test]
 fn compare_and_set_is_checked() {
     assert_finds("lossy-cas", &[&HTTP[..], &["--cas", "POST /{key}/{old} {new}"]].concat());
+}
+
+#[test]
+fn a_store_that_refuses_large_values_gets_a_warning() {
+    let Some(lab) = with_store("small") else { return };
+    assert_says(&cluster(&lab, ONE_SEED, &HTTP), 0, &["put of 1 kB", "the value is too large"]);
 }
 
 #[test]

@@ -162,7 +162,7 @@ fn measures(folder: &Path) -> String {
     page
 }
 
-const COMMANDS: [&str; 20] = [
+const COMMANDS: [&str; 21] = [
     "test",
     "run",
     "replay",

@@ -6,9 +6,9 @@ use super::{HTTP, ONE_SEED, PORTS, SHORT, assert_says, cluster, run, with_store}
 use crate::lab::Sandbox;
 
 const COMPOSE: &str = "services:
-  node0: {command: '/store 7000 7000 needs-init', volumes: ['./store:/store:ro'], ports: ['8000:7000']}
-  node1: {command: '/store 7000 node0:7000 stale', volumes: ['./store:/store:ro'], ports: ['8001:7000']}
-  node2: {command: '/store 7000 node0:7000 stale', volumes: ['./store:/store:ro'], ports: ['8002:7000']}
+  node0: {command: '/store 7000 7000 needs-init', volumes: ['./store:/store:ro'], ports: ['7000:7000']}
+  node1: {command: '/store 7000 node0:7000 stale', volumes: ['./store:/store:ro'], ports: ['7001:7000']}
+  node2: {command: '/store 7000 node0:7000 stale', volumes: ['./store:/store:ro'], ports: ['7002:7000']}
 ";
 
 #[test]
@@ -17,8 +17,11 @@ fn a_compose_file_takes_its_published_ports_or_one_port_for_all() {
     lab.write("compose.yaml", COMPOSE);
     let requests = [&HTTP[..], &["--setup", "/store ask 7000 INIT"]].concat();
     let test = |options: &str| run(&lab, &format!("cluster compose.yaml {SHORT} {ONE_SEED} {options}"), &requests);
-    assert_says(&test("--ports 8000,8001,8002"), 1, &["VIOLATED: linearizable"]);
-    assert_says(&test("--ports 7000 --promise durable"), 0, &["HOLDS"]);
+    for ports in ["--ports 7000,7001,7002", "--ports 7000"] {
+        assert_says(&test(ports), 1, &["VIOLATED: linearizable"]);
+    }
+    lab.write("compose.yaml", &COMPOSE.replace("node0", "zleader"));
+    assert_says(&test("--ports 7000,7001,7002 --promise durable"), 0, &["HOLDS"]);
 }
 
 #[test]

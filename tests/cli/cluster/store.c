@@ -12,6 +12,7 @@
 //   lossy-cas    after those of the trial run, a compare-and-set is acknowledged but has no effect
 //   needs-init   the leader refuses requests until it gets INIT
 //   read-only    the leader refuses writes
+//   small        the leader refuses large values
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -119,6 +120,7 @@ static void lead(const char *verb, const char *key, const char *first, const cha
     else if (has("needs-init") && !find("initialised")->value) strcpy(answer, "-the store is not initialised");
     else if (!strcmp(verb, "GET")) sprintf(answer, "%c%s", held ? '=' : '?', held ? held : "no such key");
     else if (has("read-only")) strcpy(answer, "-the store is read-only");
+    else if (has("small") && strlen(first) > 100) strcpy(answer, "-the value is too large");
     else if (!strcmp(verb, "SET")) append(key, first);
     else if (strcmp(verb, "CAS")) strcpy(answer, "-unknown request");
     else if (!held || strcmp(held, first)) strcpy(answer, "!the key has another value");

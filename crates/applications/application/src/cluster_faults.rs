@@ -13,11 +13,11 @@ use serde_json::{Value, json};
 
 use crate::presets::{aim, is_exposed};
 use crate::settings::FaultLevel;
-use crate::spec::{Application, Role};
+use crate::spec::{Application, Role, Service};
 use crate::stored;
 
 /// How many mixtures there are.
-const MIXTURES: u64 = 7;
+pub const MIXTURES: u64 = 7;
 /// In one of this many runs, partitions also cut the links of the clients.
 const CUTS_CLIENTS_EVERY: u64 = 5;
 
@@ -56,21 +56,26 @@ pub fn narrow(scenario: &mut Scenario, seed: Seed) -> Result<bool, ScenarioError
         return Ok(false);
     }
     let application = Application::of(scenario)?;
+    let servers = application.services.iter().filter(|it| it.role == Role::Server && is_exposed(it, "partition"));
+    let servers: Vec<&Service> = servers.collect();
     let aimed = |turn: u64| {
         let Value::Object(mut kinds) = mixture((seed.0 % MIXTURES + turn) % MIXTURES) else { return None };
         if !application.services.iter().any(|service| is_exposed(service, "crash")) {
             let crash = kinds.remove("crash");
             kinds.extend(crash.map(|spec| ("kill".to_owned(), spec)));
         }
+        if servers.len() < 2 {
+            kinds.retain(|_, spec| spec.get("shapes").is_none());
+        }
         aim(&mut kinds, &application);
         Some(kinds).filter(|kinds| !kinds.is_empty())
     };
     // If the servers are exempt from all kinds of a mixture, the next one takes its turn.
     let mut kinds = (0..MIXTURES).find_map(aimed).unwrap_or_default();
-    let servers = application.first_of_groups().filter(|it| it.role == Role::Server && is_exposed(it, "partition"));
-    let servers: Vec<&String> = servers.map(|it| &it.group).collect();
+    let mut groups: Vec<&String> = servers.iter().map(|it| &it.group).collect();
+    groups.dedup();
     for spec in kinds.values_mut().filter(|spec| spec.get("shapes").is_some()) {
-        spec["who"] = json!({ "group": servers });
+        spec["who"] = json!({ "group": groups });
     }
     // Anchors are at system calls, where the faults of a busy store would begin anyway, and they cost further runs.
     kinds.insert("anchored".to_owned(), "0%".into());
@@ -105,9 +110,9 @@ mod tests {
     use super::*;
 
     /// The kinds of fault that each of the first seeds gets.
-    fn kinds(exempt: &[&str]) -> Vec<BTreeSet<&'static str>> {
+    fn kinds(servers: u32, exempt: &[&str]) -> Vec<BTreeSet<&'static str>> {
         let stated = json!({
-            "seedstorm": 1, "protocol": "program", "nodes": { "a": 1, "b": 1, "c": 1 },
+            "seedstorm": 1, "protocol": "program", "nodes": { "server": servers },
             "params": { "fault_level": "cluster", "exempt": exempt },
         });
         let of_seed = |seed| {
@@ -120,7 +125,7 @@ mod tests {
 
     #[test]
     fn the_mixtures_have_all_kinds_and_some_restart_no_node() {
-        let all = kinds(&[]);
+        let all = kinds(3, &[]);
         assert_eq!(all.iter().flatten().collect::<BTreeSet<_>>().len(), 6);
         assert!(all.contains(&BTreeSet::from(["partition", "pause"])));
     }
@@ -130,7 +135,8 @@ mod tests {
         for (exempt, absent) in
             [(&["crash", "power"][..], &["crash", "power"][..]), (&["kill"], &["crash", "kill", "power"])]
         {
-            assert!(kinds(exempt).iter().all(|it| !it.is_empty() && absent.iter().all(|kind| !it.contains(kind))));
+            assert!(kinds(3, exempt).iter().all(|it| !it.is_empty() && absent.iter().all(|kind| !it.contains(kind))));
         }
+        assert!(kinds(1, &[]).iter().all(|it| !it.is_empty() && !it.contains("partition")));
     }
 }

@@ -40,6 +40,8 @@ pub struct Procfile {
     pub env: BTreeMap<String, String>,
     /// The setting `secrets`, which declares these placeholders.
     pub secrets: Map<String, Value>,
+    /// The warnings about `.env`, such as those for variables that are not set.
+    pub warnings: Vec<String>,
     /// The value of each secret that no other text has by chance, and its placeholder.
     placeholders: Vec<(String, String)>,
 }
@@ -51,19 +53,30 @@ pub fn is_procfile(path: &Path) -> bool {
     !is_scenario && [path.file_stem(), path.extension()].iter().flatten().any(|it| it.eq_ignore_ascii_case("procfile"))
 }
 
+/// Whether a `#` outside of quotes begins a word.
+fn has_comment(line: &str) -> bool {
+    let is_closed = |before: &str| ['\'', '"'].iter().all(|&quote| before.matches(quote).count().is_multiple_of(2));
+    line.match_indices(" #").any(|(place, _)| is_closed(&line[..place]))
+}
+
 /// Returns the entries, or the number of a wrong line and what is wrong with it.
 fn parse(text: &str) -> Result<Vec<StartLine>, (usize, String)> {
-    let (mut all, mut lines) = (Vec::<StartLine>::new(), (1..).zip(text.lines().map(str::trim)));
+    let (mut all, mut lines) = (Vec::<StartLine>::new(), (1..).zip(text.lines().map(str::trim_end)));
     while let Some((line, first)) = lines.next() {
+        let first = first.trim_start();
         if first.is_empty() || first.starts_with('#') {
             continue;
         }
         let mut whole = first.to_owned();
-        while whole.ends_with('\\') {
+        while whole.ends_with('\\') && !has_comment(&whole) {
             whole.pop();
+            let next = lines.next().map_or("", |(_, next)| next);
+            let has_blank = whole.ends_with(char::is_whitespace) || next.starts_with(char::is_whitespace);
             whole.truncate(whole.trim_end().len());
-            whole.extend([" ", lines.next().map_or("", |(_, next)| next)]);
+            whole.extend([if has_blank { " " } else { "" }, next.trim_start()]);
         }
+        // A README starts its nodes in the background of one terminal.
+        let whole = whole.strip_suffix('&').filter(|rest| !rest.ends_with(['&', '\\'])).unwrap_or(&whole);
         let is_name =
             |name: &str| !name.is_empty() && name.chars().all(|it| it.is_ascii_alphanumeric() || "_-".contains(it));
         let entry = whole.split_once(':').map(|(name, command)| (name.trim_end(), command.trim()));
@@ -121,7 +134,8 @@ impl Procfile {
         let mut scenario = json!({ "params": { "env": env } });
         secrets.declare(&mut scenario, project);
         let secrets = scenario["params"]["secrets"].as_object().cloned().unwrap_or_default();
-        Ok(Self { lines, env, secrets, placeholders })
+        let warnings = report.warnings.take().iter().map(Error::to_string).collect();
+        Ok(Self { lines, env, secrets, warnings, placeholders })
     }
 
     /// A text with placeholders for the secrets of `.env`.
@@ -150,6 +164,13 @@ mod tests {
     }
 
     #[test]
+    fn lines_are_continued_as_in_a_shell_and_run_in_the_foreground() {
+        let lines = parse("a: ./db x,\\\ny &\nb: ./db # not \\\nc: ./db ' #' \\\nz").unwrap();
+        let commands: Vec<_> = lines.iter().map(|it| &*it.command).collect();
+        assert_eq!(commands, ["./db x,y", "./db # not \\", "./db ' #' z"]);
+    }
+
+    #[test]
     fn a_wrong_line_is_named() {
         for (text, line, why) in [
             ("a: x\n./db --join :7000", 2, "expected a name"),
@@ -165,10 +186,12 @@ mod tests {
     fn the_variables_of_dotenv_are_read_without_their_secrets() {
         let directory = tempfile::tempdir().unwrap();
         std::fs::write(directory.path().join("Procfile"), "a: ./db").unwrap();
-        std::fs::write(directory.path().join(".env"), "PORT=7000\r\nAPI_TOKEN=k3y-of-the-store-91\r\n").unwrap();
+        std::fs::write(directory.path().join(".env"), "PORT=7000\r\nAPI_TOKEN=k3y-of-the-store-91\r\nD=$HOME/x")
+            .unwrap();
         let procfile = Procfile::load(&directory.path().join("Procfile"), directory.path()).unwrap();
         assert_eq!((procfile.usual_port(2), &*procfile.env["API_TOKEN"]), (7_200, "[secret:API_TOKEN]"));
         assert_eq!(procfile.conceal("./db --token k3y-of-the-store-91 7000"), "./db --token [secret:API_TOKEN] 7000");
         assert!(procfile.secrets.contains_key("API_TOKEN"));
+        assert!(matches!(&procfile.warnings[..], [warning] if warning.contains("HOME")), "{:?}", procfile.warnings);
     }
 }

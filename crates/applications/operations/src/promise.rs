@@ -13,8 +13,10 @@ use seedstorm_kv::kv::{Answer, Key, Kv, Op, Reply, Value};
 
 use crate::params::{Params, Promise};
 
-/// The keys that are written only once begin here, or above those that all clients share.
-const FIRST_OWN_KEY: u32 = 100;
+/// The first key that all clients share, and the first that is written only once. Requests pad a key to a multiple of
+/// four characters, and these need no padding, so they have the same name in findings as in the store's log.
+const FIRST_SHARED_KEY: u32 = 100;
+const FIRST_OWN_KEY: u32 = 1_000_000;
 /// With the promise `linearizable`, one in this many operations writes such a key.
 const OWN_KEY_EVERY: u64 = 8;
 /// One in this many compare-and-sets expects a value that was replaced, and must fail.
@@ -57,7 +59,7 @@ impl PromiseLoad {
         Some(Self {
             promise: params.promise.filter(|_| params.operations.is_empty())?,
             shared: Kv::new(&params.of_store()),
-            first_own_key: FIRST_OWN_KEY.max(params.keys),
+            first_own_key: FIRST_OWN_KEY.max(params.keys.saturating_add(FIRST_SHARED_KEY)),
             clients: params.clients.into(),
             latest: BTreeMap::new(),
             earlier: BTreeMap::new(),
@@ -80,14 +82,16 @@ impl PromiseLoad {
             return self.own_write(client, n);
         }
         let new = value_of(client, n);
-        match self.shared.draw(client, n, rng) {
-            Op::Get(key) => Op::Get(key),
-            Op::Cas { key, .. } if self.latest.contains_key(&key) => {
+        let drawn = self.shared.draw(client, n, rng);
+        let key = Key(drawn.key().0.saturating_add(FIRST_SHARED_KEY));
+        match drawn {
+            Op::Get(_) => Op::Get(key),
+            Op::Cas { .. } if self.latest.contains_key(&key) => {
                 let old = self.earlier.get(&key).filter(|_| rng.below(OUTDATED_EVERY) == 0);
                 Op::Cas { key, old: old.unwrap_or(&self.latest[&key]).clone(), new }
             }
-            Op::Append(key, _) => Op::Append(key, new),
-            other => Op::Put(other.key(), new),
+            Op::Append(..) => Op::Append(key, new),
+            _ => Op::Put(key, new),
         }
     }
 
@@ -170,10 +174,10 @@ mod tests {
     fn a_compare_and_set_expects_the_latest_value_or_the_one_before() {
         let mut load = load(Promise::Linearizable);
         for value in ["first", "older", "newer"] {
-            load.on_reply(ID, &Op::Put(Key(0), value.into()), &Reply::Answer(Answer::Done));
+            load.on_reply(ID, &Op::Put(Key(FIRST_SHARED_KEY), value.into()), &Reply::Answer(Answer::Done));
         }
         let swaps = (0..1_000).map(|n| draw(&load, 0, n)).filter(|op| matches!(op, Op::Cas { .. }));
-        let expected: BTreeSet<String> = swaps.map(|op| op.to_string()[..12].to_owned()).collect();
-        assert_eq!(Vec::from_iter(expected), ["cas k0 newer", "cas k0 older"]);
+        let expected: BTreeSet<String> = swaps.map(|op| op.to_string()[..14].to_owned()).collect();
+        assert_eq!(Vec::from_iter(expected), ["cas k100 newer", "cas k100 older"]);
     }
 }

@@ -73,11 +73,9 @@ impl Culprit {
             return Self { index: rejected, has_found_nothing: false, reason: Reason::Other, older: None };
         };
         let value = if let Some(Found::Value(value)) = at(reader).found() { value.as_str() } else { "" };
-        let writers = |value: &str| -> Vec<usize> {
-            let has_key = |entry: &Entry| identifiers(&entry.text).any(|word| evidence.get("key") == Some(word));
-            let of_key = (0..entries.len()).filter(|&it| entries[it].kind == Kind::Operation && has_key(&entries[it]));
-            of_key.filter(|&it| at(it).is_in(value)).collect()
-        };
+        let has_key = |entry: &Entry| identifiers(&entry.text).any(|word| evidence.get("key") == Some(word));
+        let of_key = || (0..entries.len()).filter(|&it| entries[it].kind == Kind::Operation && has_key(&entries[it]));
+        let writers = |value: &str| -> Vec<usize> { of_key().filter(|&it| at(it).is_in(value)).collect() };
         let (seen, possible) = (writers(value), writers(evidence.get("possible values").unwrap_or_default()));
         // A write is not lost if the value that was read may have replaced it.
         let is_lost = |&write: &usize| {
@@ -90,7 +88,11 @@ impl Culprit {
         let (index, reason) = match seen.iter().find(|&&it| at(it).has_ended(Answer::Fail)) {
             Some(&write) => (reader, Reason::Refused(write)),
             None if is_lost(&rejected) => (reader, Reason::Lost(rejected)),
-            None => (rejected, possible.into_iter().rfind(is_lost).map_or(Reason::Other, Reason::Lost)),
+            None => {
+                // All possible values may be those of writes whose outcome is unknown.
+                let puts = of_key().filter(|&it| at(it).is("put"));
+                (rejected, puts.chain(possible).rfind(is_lost).map_or(Reason::Other, Reason::Lost))
+            }
         };
         let older = seen.last().copied().filter(|&it| matches!(reason, Reason::Lost(_)) && !at(it).is("append"));
         Self { index, has_found_nothing: at(index).found() == Some(&Found::Nothing), reason, older }

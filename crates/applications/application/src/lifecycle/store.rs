@@ -108,7 +108,7 @@ impl StoreStart {
         } else {
             let path = self.closed(ports).next().map(|server| server.path("port")).unwrap_or_default();
             let lines = self.closed(ports).map(|server| describe_ports(server, ports)).collect();
-            ("a server does not listen on the port of its clients", path, "check the ports and their order", lines)
+            ("a node does not listen on the port that you gave", path, "check the ports and their order", lines)
         };
         lines.extend(self.servers.iter().filter_map(|server| ports.0.get(&server.node)?.last_output.clone()));
         let separator = if agenda.is_trial() { [LINE_BREAK, "  "].concat() } else { "\n".to_owned() };

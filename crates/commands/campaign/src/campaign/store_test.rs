@@ -11,8 +11,8 @@ pub struct StoreTest {
     pub checks_reads: bool,
     /// Whether it has a request for compare-and-set.
     pub has_cas: bool,
-    /// The kinds of fault that it leaves out.
-    pub exempt: Vec<String>,
+    /// Whether its seeds take turns among the mixtures of the level `cluster`.
+    pub has_mixtures: bool,
     /// The services to which clients send no requests.
     pub unasked: Vec<String>,
     /// The text of its scenario, if these are the results of a shard and no file has that.
@@ -33,7 +33,7 @@ impl StoreTest {
             scenario: None,
             checks_reads: scenario["workload"]["promise"] != "durable",
             has_cas: requests["cas"].is_string(),
-            exempt: serde_json::from_value(params["exempt"].clone()).unwrap_or_default(),
+            has_mixtures: params["fault_level"] == "cluster",
         })
     }
 }

@@ -41,8 +41,8 @@ pub(crate) struct Args {
     /// A Procfile with a line such as `node0: ./store --port 7000` for each node, or a Compose file
     #[arg(value_name = "FILE", default_value = "Procfile")]
     file: PathBuf,
-    /// The port on which each node serves clients, in the order of the file. Without it, the command lists the ports
-    /// on which the nodes listen
+    /// The port on which each node serves clients, in the order of the Procfile. Without it, the command lists the
+    /// ports on which the nodes listen
     #[arg(long, alias = "port", value_name = "PORT,…", value_delimiter = ',', value_parser = clap::value_parser!(u16).range(1..))]
     ports: Vec<u16>,
     /// The request that sets {key} to {value}
@@ -57,8 +57,8 @@ pub(crate) struct Args {
     /// What the store promises. `durable` allows stale reads, and checks only that no acknowledged write is lost
     #[arg(long, value_parser = ["linearizable", "durable"], default_value = "linearizable")]
     promise: String,
-    /// A command that initialises or joins the nodes. It runs once, on the first node, when the nodes listen; can be
-    /// repeated
+    /// A command that initialises or joins the nodes. It runs once, on the node with the first port, when the nodes
+    /// listen; can be repeated
     #[arg(long, value_name = "COMMAND")]
     setup: Vec<String>,
     /// Start all nodes at once. By default, each waits until the one before it listens
@@ -92,6 +92,7 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     args.check()?;
     let (files, trials) = (&options.failure_args.open()?, Trials { args, runners, started });
     let cluster = Cluster::read(args)?;
+    cluster.launch.iter().flat_map(|launch| &launch.procfile.warnings).for_each(|note| console.print_note(note));
     let lacks_host = |line: &str| !line.contains("{host}");
     if cluster.launch.is_none() && args.client_lines().any(lacks_host) {
         console.print_note("commands run beside the services of a Compose file, and reach them at {host} and {port}");
@@ -102,6 +103,7 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     let (cluster, trial) = trials.first_passing(ports::assign(&trials, &cluster)?)?;
     cluster.notes(args).iter().chain(&trial.notes).for_each(|note| console.print_note(note));
     if args.print {
+        console.print_note("a scenario has no options such as --seeds or --corpus; give those to `gate`");
         console.write_stdout(&cluster.scenario(args));
         return Ok(Exit::Holds);
     }

@@ -38,7 +38,7 @@ pub(crate) struct GateOptions {
     #[arg(long = "for", value_name = "TIME", value_parser = wall_time, conflicts_with = "shard")]
     pub(crate) time: Option<Duration>,
     /// Turn off the guided search. By default, a gate of unmodified binaries or tokio services that has only a time
-    /// limit spends half of the time on branches of earlier runs
+    /// limit spends half of the time on branches of earlier runs. That of a cluster never does
     #[arg(long)]
     no_guided_search: bool,
     /// Stop a scenario at its first failing seed
@@ -113,7 +113,8 @@ impl GateOptions {
 
     pub(crate) fn note_on_time(&self, job: &Job<'_>) -> Option<String> {
         let minutes = self.own_time(job)?.as_secs().div_ceil(60);
-        Some(format!("the gate runs for {minutes}min; change that with --seeds or --for"))
+        let test = if is_cluster(job) { "test" } else { "gate" };
+        Some(format!("the {test} runs for {minutes}min; change that with --seeds or --for"))
     }
 
     /// The seeds of this scenario that all shards run together.

@@ -98,6 +98,7 @@ pub(super) async fn exchange(
     headers: &BTreeMap<String, String>,
 ) -> Result<Response, Failed> {
     let (method, rest) = text.split_once(' ').ok_or(NO_SUCH_OPERATION)?;
+    let rest = rest.trim_start();
     let (path, body) = rest.split_once(' ').unwrap_or((rest, ""));
     let (mut path, mut headers) = (path.to_owned(), headers.clone());
     loop {

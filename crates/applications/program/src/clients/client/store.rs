@@ -76,7 +76,9 @@ enum Reading {
 
 impl Operation<'_> {
     async fn carry_out(&self, op: &Op) -> Reply {
-        let length = self.store.workload.value_bytes.filter(|_| self.known.takes_large_values).unwrap_or(0) as usize;
+        let length =
+            self.store.workload.value_bytes.filter(|_| self.known.refusal_of_large_value.is_none()).unwrap_or(0)
+                as usize;
         let (key, word) = (&key_word(op.key()), |value| self.store.words.borrow_mut().of(value, length));
         match op {
             Op::Get(_) if self.store.workload.promise == Some(Promise::Durable) => self.search(key).await,
@@ -250,7 +252,7 @@ impl StoreClients {
         };
         let (now, wakes_at, known, words, next_writers, last_writer, results) = Default::default();
         let last_key = warm_up::KEY.to_owned().into();
-        let channel = Channel { requests: secrets.reveal_in(requests), servers, transport, secrets, now, wakes_at };
+        let channel = Channel { requests: requests.clone(), servers, transport, secrets, now, wakes_at };
         let store = Store { channel, workload, known, words, next_writers, last_writer, last_key, results };
         Self { store: Rc::new(store), warm_up: None, open: BTreeMap::new() }
     }
@@ -298,6 +300,10 @@ impl StoreClients {
         });
         // A follower that serves nothing is no surprise in a store whose followers never do.
         let all_read = self.store.known.get().is_some_and(|known| known.all_read);
+        if let Some(refusal) = self.store.known.get().and_then(|known| known.refusal_of_large_value.as_ref()) {
+            let error = || Err(format!("put of 1 kB, so clients wrote only small values: {refusal}"));
+            records.by_operation.entry("large put").or_insert_with(error);
+        }
         for (place, is_read, result) in self.store.results.take() {
             let server: (NodeId, &str) = (channel.servers[place].node, &channel.servers[place].name);
             records.add(server, is_read && all_read, result);

@@ -146,17 +146,20 @@ impl Cluster {
         all
     }
 
-    /// Says how this variant differs from the usual one.
+    /// Says which nodes get no requests, and how this variant differs from the usual one.
     pub(super) fn notes(&self, args: &Args) -> Vec<String> {
-        let Some(launch) = &self.launch else { return Vec::new() };
-        let is_moved = launch.directory != parent_directory(&self.file);
-        let notes = [
-            (
-                !launch.is_in_order && !args.start_together,
-                "the nodes start together, because the store did not come up when they started in turn",
-            ),
-            (is_moved, "the nodes start in the working directory, because they did not come up beside the Procfile"),
-        ];
-        notes.iter().filter(|(applies, _)| *applies).map(|(_, note)| (*note).to_owned()).collect()
+        let unasked = self.nodes.iter().filter(|node| node.port.is_none());
+        let mut notes: Vec<String> =
+            unasked.map(|node| format!("{} gets no requests, because it has none of the ports", node.name)).collect();
+        let Some(launch) = &self.launch else { return notes };
+        if !launch.is_in_order && !args.start_together {
+            notes.push("the nodes start together, because the store did not come up when they started in turn".into());
+        }
+        if launch.directory != parent_directory(&self.file) {
+            notes.push(
+                "the nodes start in the working directory, because they did not come up beside the Procfile".into(),
+            );
+        }
+        notes
     }
 }

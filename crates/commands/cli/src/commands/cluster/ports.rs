@@ -1,5 +1,7 @@
 //! Finds out which node has which port of `--ports`, and proposes the ports if the user has given none.
 
+use std::collections::BTreeSet;
+
 use seedstorm_application::event::LINE_BREAK;
 use seedstorm_application::spec::Application;
 
@@ -44,24 +46,34 @@ fn listening(trials: &Trials<'_, '_>, cluster: &Cluster) -> Result<(Cluster, Vec
 /// The variants of a cluster with the ports of `--ports`. A node without one takes no requests, as a coordinator may.
 pub(super) fn assign(trials: &Trials<'_, '_>, cluster: &Cluster) -> Result<Vec<Cluster>, CliError> {
     let given = &trials.args.ports;
-    if given.iter().all(|port| cluster.nodes.iter().any(|node| node.published.contains_key(port))) {
-        return Ok(vec![cluster.with_ports(|_, node| given.iter().find_map(|port| node.published.get(port)).copied())]);
-    }
-    if given.len() == cluster.nodes.len() {
+    if cluster.launch.is_some() && given.len() == cluster.nodes.len() {
         return Ok(cluster.with_ports(|place, _| Some(given[place])).variants());
     }
     let (cluster, open) = listening(trials, cluster)?;
     let refuse = |why: String| Err(CliError::input(format!("--ports: {why}:{}", cluster.describe(&open))));
-    if let Some(port) = given.iter().find(|port| open.iter().all(|ports| !ports.contains(port))) {
+    // Services of a Compose file often listen on the same port, and publish it under different ones.
+    let own_port = |place: usize, port: &u16| {
+        cluster.nodes[place].published.get(port).or(open[place].iter().find(|it| *it == port)).copied()
+    };
+    let own_ports = |place: usize| BTreeSet::from_iter(given.iter().filter_map(|port| own_port(place, port)));
+    let places = || 0..cluster.nodes.len();
+    if let Some(port) = given.iter().find(|port| places().all(|place| own_port(place, port).is_none())) {
         return refuse(format!("no node listens on {port}"));
     }
-    if open.iter().any(|ports| given.iter().filter(|port| ports.contains(port)).count() > 1) {
+    if places().any(|place| own_ports(place).len() > 1) {
         return refuse(
             "give one port for each node, and start each node in a line of its own, so that faults can separate them"
                 .to_owned(),
         );
     }
-    Ok(vec![cluster.with_ports(|place, _| given.iter().copied().find(|port| open[place].contains(port)))])
+    let mut assigned = cluster.with_ports(|place, _| own_ports(place).pop_first());
+    // The services of a Compose file have no order, but the setup runs on the first.
+    let has_first_port = |place: &usize| cluster.nodes[*place].published.contains_key(&given[0]);
+    let first = places().find(has_first_port).or(places().find(|&place| own_port(place, &given[0]).is_some()));
+    if let Some(first) = first.filter(|_| cluster.launch.is_none()) {
+        assigned.nodes[..=first].rotate_right(1);
+    }
+    Ok(vec![assigned])
 }
 
 /// The command line with these ports. Requests that the user has not given are examples.

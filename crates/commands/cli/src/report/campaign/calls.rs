@@ -124,8 +124,8 @@ fn coverage_of_pairs(scenario: &ScenarioResults) -> Option<String> {
     })
 }
 
-const USE_CLUSTER: &str = "; the command starts several servers on one machine, where no fault separates them; if \
-    they are the nodes of a replicated store, test it with `seedstorm cluster`";
+const USE_CLUSTER: &str = "; the command listens on several ports, and no fault separates servers on one machine; if \
+    it starts the nodes of a replicated store, test that with `seedstorm cluster`";
 
 fn own_coverage(scenario: &ScenarioResults) -> Option<String> {
     let calls = scenario.calls.as_ref()?;

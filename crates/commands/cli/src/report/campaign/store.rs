@@ -1,8 +1,10 @@
 //! What the verdict on a replicated store adds: what was not tried, and how to see past a finding.
 
+use seedstorm_application::cluster_faults::MIXTURES;
 use seedstorm_campaign::campaign::answer::Needs;
 use seedstorm_campaign::campaign::store_test::StoreTest;
 use seedstorm_campaign::campaign::{CampaignVerdict, Finding, ScenarioResults};
+use seedstorm_model::fault::FaultKind;
 
 const SMALL_LOG: &str = "a run makes only a few hundred writes, so start the store with a small limit for its log, \
     such as 20 entries, to test its snapshots and the compaction of its log";
@@ -12,14 +14,21 @@ pub(super) fn limits(scenario: &ScenarioResults) -> Vec<(&'static str, String)> 
     let Some(store) = scenario.store.as_ref().filter(|_| scenario.verdict() == CampaignVerdict::Holds) else {
         return Vec::new();
     };
-    let StoreTest { checks_reads, has_cas, exempt, unasked, .. } = store;
+    let StoreTest { checks_reads, has_cas, unasked, .. } = store;
     let requests = format!("requests to {}", unasked.join(" and "));
-    let lacks = |kind: &str| exempt.iter().any(|it| it == kind);
+    let lacks = |kinds: &[FaultKind]| {
+        !scenario.tally.ledger.used().any(|counts| counts.took_effect > 0 && kinds.contains(&counts.kind))
+    };
+    let runs = scenario.tally.runs;
+    let mixtures = format!("{} of the {MIXTURES} mixtures of faults", MIXTURES.saturating_sub(runs));
     let untried = [
         (!checks_reads, "whether reads are stale"),
         (!unasked.is_empty(), &requests),
-        (lacks("kill"), "restarts"),
-        (lacks("kill") || lacks("power"), "power failures"),
+        (lacks(&[FaultKind::Partition]), "partitions"),
+        (lacks(&[FaultKind::Pause]), "pauses"),
+        (lacks(&[FaultKind::Kill, FaultKind::Crash, FaultKind::Power]), "restarts"),
+        (lacks(&[FaultKind::Crash, FaultKind::Power]), "power failures"),
+        (store.has_mixtures && runs < MIXTURES, &mixtures),
         (true, "membership changes"),
         (true, "damaged or full disks"),
         (true, "wrong clocks"),
@@ -37,8 +46,8 @@ pub(super) fn advice(finding: &Finding, scenario: &ScenarioResults) -> Option<&'
     let is_before_faults = kept.last_faults.is_empty().then_some(Needs::NoFault);
     match (finding.answer().map_or(is_before_faults, |answer| answer.needs)?, finding.name()) {
         (Needs::NoFault, "linearizable") if store.has_cas => Some(
-            "results are wrong without any fault, which hides others; if the store allows stale reads, use `--promise \
-             durable` without `--cas`",
+            "results are wrong without any fault, which hides other findings; if the store allows stale reads, use \
+             `--promise durable` without `--cas`",
         ),
         (Needs::NoFault, "linearizable") => Some(
             "reads are stale without any fault, which hides other wrong results; to look for lost writes, use \

@@ -19,6 +19,8 @@ use crate::clients::client::wrapped;
 static WORD: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"(v\d+n\d{5})x*").expect("it is valid"));
 /// Matches what may be a key or a value in base64, as Consul and Go's `[]byte` have them.
 static BASE64: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"[A-Za-z0-9+]{6,}").expect("it is valid"));
+/// Matches a word, or a number with its sign.
+static TOKEN: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"\B-\d+\b|[^\x00-/:-@\[-`{-\x7f]+").expect("it is valid"));
 static KEY: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"^(?:k\d+|try\d)$").expect("it is valid"));
 
 /// A number after one of these words tells success from failure, as in `{"code": 0}`.
@@ -115,12 +117,13 @@ struct Form {
 impl Form {
     fn of(response: &Response) -> Self {
         let body = response.decoded().to_lowercase();
-        let tokens: Vec<&str> = body.split(|char: char| !char.is_alphanumeric()).filter(|it| !it.is_empty()).collect();
+        let tokens: Vec<&str> = TOKEN.find_iter(&body).map(|found| found.as_str()).collect();
         let is_code = |&(place, token): &(usize, &&str)| {
             let is_named = place.checked_sub(1).is_some_and(|before| BEFORE_CODES.contains(&tokens[before]));
             token.parse::<u64>().is_ok() && (is_named || tokens.len() == 1)
         };
-        let words = tokens.iter().filter(|token| !token.contains(|char: char| char.is_ascii_digit()));
+        // Raft's `Start` returns the index -1 on a follower.
+        let words = tokens.iter().filter(|it| it.starts_with('-') || !it.contains(|char: char| char.is_ascii_digit()));
         Self {
             status: response.status,
             words: words.map(|&word| word.to_owned()).collect(),
@@ -229,6 +232,14 @@ mod tests {
     fn a_bare_number_is_a_code_unless_it_varies() {
         assert!(!examples(&["1", "1"]).include(&http(200, "0")));
         assert!(examples(&["17", "18"]).include(&http(200, "93")));
+    }
+
+    #[test]
+    fn a_negative_number_is_another_answer() {
+        let known = examples(&[r#"{"index": 17, "at": "2024-01-02"}"#, r#"{"index": 18, "at": "2024-01-02"}"#]);
+        assert!(known.include(&http(200, r#"{"index": 19, "at": "2024-01-03"}"#)));
+        assert!(!known.include(&http(200, r#"{"index": -1, "at": "2024-01-03"}"#)));
+        assert!(!examples(&["1"]).include(&http(200, "-1")));
     }
 
     #[test]

@@ -81,8 +81,9 @@ fn text_of(said: Said) -> String {
 }
 
 /// The headers that `curl` would send with a request. A body in JSON gets that type.
-fn headers(request: &str, server: &Endpoint) -> BTreeMap<String, String> {
-    let body = request.splitn(3, ' ').nth(2).map(str::trim_start);
+fn headers<'a>(request: &'a str, server: &Endpoint) -> BTreeMap<String, String> {
+    let after_word = |text: &'a str| text.split_once(' ').map(|(_, rest)| rest.trim_start());
+    let body = after_word(request).and_then(after_word);
     let is_json = |body: &str| serde_json::from_str::<serde_json::Value>(body).is_ok();
     let kind = body.map(|body| if is_json(body) { "application/json" } else { "application/x-www-form-urlencoded" });
     let usual = [("Host", format!("{}:{}", server.host, server.port)), ("Accept", "*/*".to_owned())];
@@ -91,7 +92,7 @@ fn headers(request: &str, server: &Endpoint) -> BTreeMap<String, String> {
 }
 
 impl Channel {
-    /// The field of a request, and its text for the server at this place.
+    /// The field of a request, and its text for the server at this place, with placeholders for secrets.
     fn text(&self, request: Request<'_>, place: usize) -> (&'static str, String) {
         let (field, template, words) = match request {
             Request::Get { key } => ("get", self.requests.get.as_str(), vec![("{key}", key)]),
@@ -154,11 +155,13 @@ impl Channel {
         let ((field, text), server) = (self.text(request, place), &self.servers[place]);
         match &self.transport {
             Transport::Commands(processes) => {
-                let (exit, body) = processes.run(field, command_words(&text).split_off(1)).await;
+                // A secret may have characters that would make the line one for a shell.
+                let arguments = command_words(&text)[1..].iter().map(|word| self.secrets.reveal(word)).collect();
+                let (exit, body) = processes.run(field, arguments).await;
                 Ok(Response { server: server.node, status: Status::Command(exit), body })
             }
             Transport::Sockets(network) => {
-                let result = self.send(&text, (network, server), draws.stream()).await;
+                let result = self.send(&self.secrets.reveal(&text), (network, server), draws.stream()).await;
                 let (why, _) = (network.errors.take().pop().map(|(_, why)| why), network.redirected.take());
                 result.map_err(|failed| NoAnswer {
                     may_have_effect: failed != Failed::Busy,

@@ -26,7 +26,7 @@ struct Process {
 pub(crate) struct Processes {
     /// The program of each request, by the field of that request.
     programs: BTreeMap<&'static str, Command>,
-    /// Those that have not ended. Whoever waits for one has the other reference to it.
+    /// The processes that have not ended. Whoever waits for one has the other reference to it.
     all: RefCell<Vec<Rc<RefCell<Process>>>>,
 }
 

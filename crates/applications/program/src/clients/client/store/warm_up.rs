@@ -36,7 +36,8 @@ pub(super) struct Knowledge {
     pub(super) writers: BTreeSet<usize>,
     /// Whether every server answers reads.
     pub(super) all_read: bool,
-    pub(super) takes_large_values: bool,
+    /// The requests and answers of a large write that could not be read back. Clients then write only small values.
+    pub(super) refusal_of_large_value: Option<String>,
     /// The longest time that a successful request has taken.
     pub(super) slowest: Span,
 }
@@ -112,6 +113,17 @@ impl WarmUp<'_> {
         Some(value)
     }
 
+    /// Whether some server accepts a write. The one at `first` may have lost its lead.
+    async fn write_anywhere(&mut self, key: &str, length: usize, first: usize) -> bool {
+        let count = self.channel.servers.len();
+        for place in (0..count).map(|step| (first + step) % count) {
+            if self.write(key, length, place).await.is_some() {
+                return true;
+            }
+        }
+        false
+    }
+
     /// Returns the place of the first server that accepts a write.
     async fn await_writer(&mut self) -> Result<usize, StoreProblem> {
         let places = 0..self.channel.servers.len();
@@ -138,8 +150,9 @@ impl WarmUp<'_> {
     async fn learn_writes(&mut self, writer: usize) {
         // The last server may still be joining.
         self.channel.sleep(REPLICATION).await;
-        self.known.takes_large_values = self.write(NEW_KEYS[0], LARGE, writer).await.is_some();
-        if !self.known.takes_large_values {
+        self.exchanges.clear();
+        if !self.write_anywhere(NEW_KEYS[0], LARGE, writer).await {
+            self.known.refusal_of_large_value = Some(self.exchanges[..2.min(self.exchanges.len())].join("; "));
             self.write(NEW_KEYS[1], 0, writer).await;
         }
         for place in 0..self.channel.servers.len() {
@@ -180,10 +193,11 @@ impl WarmUp<'_> {
             let swapped = self.ask(Request::Cas { key: KEY, old: &old, new: &new }, place).await;
             let mismatch = self.ask(Request::Cas { key: KEY, old: &old, new: &other }, place).await;
             let is_applied = self.reads_back(KEY, &new, place).await;
+            if !is_applied && self.reads_back(KEY, &other, place).await {
+                return Err(self.problem("cas", "a compare-and-set with an outdated value took effect"));
+            }
             let Some(swapped) = swapped.filter(|it| is_applied && it.may_acknowledge()) else {
-                return Err(
-                    self.problem("cas", "of two compare-and-sets of one old value, not just the first took effect")
-                );
+                return Err(self.problem("cas", "a compare-and-set with the current value did not succeed"));
             };
             self.known.swapped.add(&swapped);
             if mismatch.as_ref().is_some_and(|it| self.known.swapped.include(it)) {
