@@ -27,7 +27,7 @@ fn a_compose_file_takes_its_published_ports_or_one_port_for_all() {
 #[test]
 fn a_procfile_may_have_comments_crlf_continued_lines_and_variables() {
     let Some(lab) = with_store("") else { return };
-    lab.write("Procfile", "# The leader\r\n\r\na: ./store $PORT \\\r\n  $LEADER\r\nb: ./store $PORT $LEADER\r\n");
+    lab.write("Procfile", "# The leader\r\n\r\na: ./store $PORT \\\r\n  $LEADER\r\nb: store $PORT $LEADER &\r\n");
     lab.write(".env", "PORT=7000\r\nLEADER=7000\r\n");
     assert_says(&run(&lab, "cluster", &[]), 2, &["a listens on 7000 b listens on 7100"]);
     assert_says(&run(&lab, &format!("cluster --ports 7000,7100 {SHORT} {ONE_SEED}"), &HTTP), 0, &["HOLDS"]);

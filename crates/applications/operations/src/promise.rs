@@ -100,7 +100,10 @@ impl PromiseLoad {
         let finale = self.finales.entry(id.client).or_default();
         let is_final = finale.pending.take_if(|pending| pending == op).is_some();
         match (op, answer) {
-            (Op::Put(..), _) if is_final => finale.has_written = true,
+            (Op::Put(key, _), _) if is_final => {
+                finale.has_written = true;
+                finale.unread.insert(*key);
+            }
             (Op::Get(key), _) if is_final => _ = finale.unread.remove(key),
             (Op::Put(key, value), _) | (Op::Cas { key, new: value, .. }, Answer::Swapped) => {
                 finale.unread.insert(*key);
@@ -160,14 +163,15 @@ mod tests {
         load.on_reply(ID, &acknowledged, &Reply::Answer(Answer::Done));
         load.on_reply(ID, &unknown, &Reply::Unknown);
         let mut finals = Vec::new();
-        for (n, succeeds) in (0..).zip([false, true, false, true]) {
+        for (n, succeeds) in (0..).zip([false, true, false, true, true]) {
             let (wait, op) = load.final_op(CLIENT, n).unwrap();
             load.on_reply(ID, &op, &if succeeds { Reply::Answer(Answer::Done) } else { Reply::Busy });
             finals.push((wait > Span::ZERO, op.is_read().then(|| op.key())));
         }
         let key = Some(acknowledged.key());
-        assert_eq!(finals, [(true, None), (true, None), (false, key), (true, key)]);
-        assert_eq!(load.final_op(CLIENT, 4), None);
+        let last = Some(load.own_write(CLIENT, FIRST_FINAL + 1).key());
+        assert_eq!(finals, [(true, None), (true, None), (false, key), (true, key), (false, last)]);
+        assert_eq!(load.final_op(CLIENT, 5), None);
     }
 
     #[test]

@@ -62,6 +62,8 @@ pub(crate) struct Culprit {
     pub(crate) reason: Reason,
     /// The write whose value it has instead of a lost one.
     pub(crate) older: Option<usize>,
+    /// If no acknowledged write contradicts it: the last read before it that has found another value.
+    pub(crate) earlier_read: Option<usize>,
 }
 
 impl Culprit {
@@ -70,7 +72,13 @@ impl Culprit {
         let at = |index: usize| Operation(&entries[index]);
         let reader = [&rejected].into_iter().chain(witnesses).copied().find(|&it| at(it).found().is_some());
         let Some(reader) = reader else {
-            return Self { index: rejected, has_found_nothing: false, reason: Reason::Other, older: None };
+            return Self {
+                index: rejected,
+                has_found_nothing: false,
+                reason: Reason::Other,
+                older: None,
+                earlier_read: None,
+            };
         };
         let value = if let Some(Found::Value(value)) = at(reader).found() { value.as_str() } else { "" };
         let has_key = |entry: &Entry| identifiers(&entry.text).any(|word| evidence.get("key") == Some(word));
@@ -95,7 +103,12 @@ impl Culprit {
             }
         };
         let older = seen.last().copied().filter(|&it| matches!(reason, Reason::Lost(_)) && !at(it).is("append"));
-        Self { index, has_found_nothing: at(index).found() == Some(&Found::Nothing), reason, older }
+        let contradicts = |&read: &usize| {
+            let has_other_value = matches!(at(read).found(), Some(Found::Value(other)) if other.as_str() != value);
+            has_other_value && entries[read].until.is_some_and(|until| until <= entries[reader].at)
+        };
+        let earlier_read = if reason == Reason::Other { of_key().rfind(contradicts) } else { None };
+        Self { index, has_found_nothing: at(index).found() == Some(&Found::Nothing), reason, older, earlier_read }
     }
 }
 
@@ -143,7 +156,7 @@ mod tests {
             ];
             assert_eq!(
                 Culprit::of(&entries, &evidence, 0, &[1]),
-                Culprit { index, has_found_nothing: false, reason, older: None }
+                Culprit { index, has_found_nothing: false, reason, older: None, earlier_read: None }
             );
         }
     }

@@ -202,7 +202,10 @@ impl ScenarioResults {
     pub fn find_coverage_gaps(&mut self, job: &Job<'_>, usual: Option<&Frequencies>) {
         Coverage { missing: self.missing, too_few: self.too_few } = Coverage::of(job, &self.tally, usual);
         // The seeds of a store take turns among its faults, so a few cannot have all.
-        self.too_few.retain(|_| self.store.is_none());
+        if self.store.is_some() {
+            self.too_few.clear();
+            self.missing.extend(StoreTest::gap(&self.tally));
+        }
         let bug = job.bugs().into_iter().find(|bug| Some(bug.name) == self.bug.as_deref());
         if let Some(bug) = bug.filter(|_| self.must_find_bug && self.tally.findings.is_empty()) {
             let (name, needs, scenario) = (bug.name.to_owned(), bug.reached.to_owned(), self.file.clone());

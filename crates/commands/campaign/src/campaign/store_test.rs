@@ -4,6 +4,11 @@ use seedstorm_application::spec::PROTOCOL;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use super::{CoverageGap, Tally};
+
+/// A pass is vacuous unless one in this many operations succeeds. In correct stores, two of three do.
+const SERVES_EVERY: u64 = 10;
+
 /// The test of a store by the client `requests`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StoreTest {
@@ -21,6 +26,13 @@ pub struct StoreTest {
 }
 
 impl StoreTest {
+    /// The gap of runs in which a store has hardly served.
+    pub(super) fn gap(tally: &Tally) -> Option<CoverageGap> {
+        let succeeded = tally.by_operation.values().map(|counts| counts.ok).sum::<u64>();
+        let operations = succeeded + tally.by_operation.values().map(|it| it.fail + it.info).sum::<u64>();
+        (succeeded * SERVES_EVERY < operations).then_some(CoverageGap::Served { succeeded, operations })
+    }
+
     /// The test that the JSON of a scenario states, if it is one of a store.
     #[must_use]
     pub fn of(scenario: &Value) -> Option<Self> {
@@ -35,5 +47,21 @@ impl StoreTest {
             has_cas: requests["cas"].is_string(),
             has_mixtures: params["fault_level"] == "cluster",
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use seedstorm_kernel::sim::OperationCounts;
+
+    use super::*;
+
+    #[test]
+    fn a_store_that_hardly_serves_has_a_gap() {
+        let gap = |ok| {
+            let counts = OperationCounts { ok, fail: 50, info: 40 };
+            StoreTest::gap(&Tally { by_operation: [("put".to_owned(), counts)].into(), ..Tally::default() })
+        };
+        assert_eq!([gap(9), gap(10)], [Some(CoverageGap::Served { succeeded: 9, operations: 99 }), None]);
     }
 }

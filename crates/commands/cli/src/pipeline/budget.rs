@@ -317,7 +317,9 @@ impl Budget {
     /// Gives the next of this many cases its part of that time.
     pub(super) fn with_share<T>(&self, share: Share, cases: usize, work: impl FnOnce(Option<Duration>) -> T) -> T {
         let began = self.elapsed();
-        let result = work(self.time_for(share).map(|left| left / cases.clamp(1, MOST_SHARES) as u32));
+        // The time that was kept suffices for one finding.
+        let most = if self.shared.demand().keeps_time_to_shrink { 1 } else { MOST_SHARES };
+        let result = work(self.time_for(share).map(|left| left / cases.clamp(1, most) as u32));
         self.update(|demand| demand.spent_on_shrinking += self.shared.elapsed() - began);
         result
     }

@@ -86,8 +86,9 @@ impl Sockets {
     #[must_use]
     pub fn server_address(&self, node: NodeId, port: u16) -> SocketAddr {
         let localhost = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
-        let mut bound = self.bound_ports.get(&node).into_iter().flatten();
-        let is_elsewhere = bound.any(|it| it.port == port && !it.ways.contains(&Way::to(localhost.ip())));
+        // Redis binds its port once for IPv4 and once for IPv6.
+        let bound = || self.bound_ports.get(&node).into_iter().flatten().filter(|it| it.port == port);
+        let is_elsewhere = bound().next().is_some() && !bound().any(|it| it.ways.contains(&Way::to(localhost.ip())));
         if self.shares_stack_with(node) && !is_elsewhere { localhost } else { self.address_of(node, port) }
     }
 

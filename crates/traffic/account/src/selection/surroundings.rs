@@ -141,6 +141,9 @@ impl Selection<'_> {
         };
         let (is_empty, is_stale) = (culprit.has_found_nothing, culprit.older.is_some());
         self.mark(culprit.index, Difference::Wrong { is_empty, is_stale, refused });
+        if let Some(read) = culprit.earlier_read {
+            self.add(self.line_of(read), Difference::Context, 0);
+        }
         for index in [rejected].into_iter().chain(of.witnesses.iter().copied()).chain(culprit.older) {
             self.add(self.line_of(index), Difference::Context, 1);
         }

@@ -26,9 +26,11 @@ fn is_of_system(path: &Path) -> bool {
     SYSTEM.iter().any(|directory| path.starts_with(directory))
 }
 
-/// The directory of the user's `PATH` that has a program.
-fn directory_of(name: &str) -> Option<PathBuf> {
-    std::env::split_paths(&std::env::var_os("PATH")?).find(|it| !name.contains('/') && it.join(name).is_file())
+fn is_executable(file: &Path) -> bool {
+    #[cfg(unix)]
+    return file.metadata().is_ok_and(|it| std::os::unix::fs::PermissionsExt::mode(&it.permissions()) & 0o111 != 0);
+    #[cfg(not(unix))]
+    file.is_file()
 }
 
 /// The shared libraries that a program loads. Without `ldd`, the trial run names one that is missing.
@@ -41,6 +43,15 @@ fn libraries_of(program: &Path) -> Vec<PathBuf> {
 impl Commands<'_> {
     fn words(&self) -> impl Iterator<Item = &str> {
         self.lines.iter().flat_map(|line| words_in(line))
+    }
+
+    /// The directory of the user's `PATH` that has a program. A Procfile that expects `go install` also works with a
+    /// program that was built beside it.
+    fn directory_of(&self, name: &str) -> Option<PathBuf> {
+        let path = std::env::var_os("PATH").unwrap_or_default();
+        let is_program = |file: PathBuf| file.is_file() && is_executable(&file);
+        let mut directories = std::env::split_paths(&path).chain(self.directory.canonicalize());
+        directories.find(|it| !name.contains('/') && is_program(it.join(name)))
     }
 
     /// The words that may name a program. In a line for a shell, that is any word.
@@ -60,7 +71,7 @@ impl Commands<'_> {
     /// in the project are relative to it.
     pub(super) fn search_path(&self) -> Vec<String> {
         let (project, mut all) = (self.project().canonicalize().unwrap_or_default(), Vec::new());
-        for directory in self.programs().filter_map(directory_of) {
+        for directory in self.programs().filter_map(|name| self.directory_of(name)) {
             let text = directory.strip_prefix(&project).unwrap_or(&directory).display().to_string();
             let text = if text.is_empty() { ".".to_owned() } else { text };
             if !SYSTEM_PATH.contains(&text.as_str()) && !all.contains(&text) {
@@ -73,7 +84,7 @@ impl Commands<'_> {
     /// The directories of the shared libraries that are not installed in the system. A program that was built here
     /// may have their absolute paths.
     pub(super) fn libraries(&self) -> BTreeSet<String> {
-        let file = |name: &str| directory_of(name).unwrap_or_else(|| self.directory.to_owned()).join(name);
+        let file = |name: &str| self.directory_of(name).unwrap_or_else(|| self.directory.to_owned()).join(name);
         let programs: BTreeSet<PathBuf> =
             self.programs().map(file).filter(|it| it.is_file() && !is_of_system(it)).collect();
         let libraries = programs.iter().flat_map(|program| libraries_of(program));
