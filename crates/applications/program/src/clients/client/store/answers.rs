@@ -12,6 +12,7 @@ use regex_lite::{Captures, Regex};
 use seedstorm_base::ids::NodeId;
 use seedstorm_kv::kv::{Key, Value};
 use seedstorm_supervisor::Exit;
+use serde_json::Value as Json;
 
 use crate::clients::client::wrapped;
 
@@ -27,6 +28,16 @@ static KEY: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"^(?:k\d+|try\d)$").e
 const BEFORE_CODES: [&str; 8] = ["code", "err", "errno", "error", "integer", "ok", "status", "success"];
 /// A text with one of these does not acknowledge a write, even if the write takes effect.
 const TROUBLE: [&str; 4] = ["error", "fail", "timeout", "timed out"];
+
+/// Whether a text in an answer has such a word, as in `{"code": "fail"}`. The name of a member does not count.
+fn names_trouble(answer: &Json) -> bool {
+    match answer {
+        Json::String(text) => TROUBLE.iter().any(|word| text.to_lowercase().contains(word)),
+        Json::Array(items) => items.iter().any(names_trouble),
+        Json::Object(members) => members.values().any(names_trouble),
+        _ => false,
+    }
+}
 
 /// How a request has ended, in the terms of its protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,9 +65,8 @@ impl Response {
 
     /// Whether it could acknowledge a write.
     pub(super) fn may_acknowledge(&self) -> bool {
-        let is_json = serde_json::from_str::<serde_json::Value>(&self.body).is_ok();
-        let has_trouble = || !is_json && TROUBLE.iter().any(|word| self.body.to_lowercase().contains(word));
-        self.has_succeeded() && !wrapped::reports_error(&self.body) && !has_trouble()
+        let json = serde_json::from_str(&self.body).unwrap_or_else(|_| Json::from(self.body.as_str()));
+        self.has_succeeded() && !wrapped::reports_error(&self.body) && !names_trouble(&json)
     }
 
     /// Whether it is more than a plain error, which a server could also give because it has no leader.
@@ -244,7 +254,9 @@ mod tests {
 
     #[test]
     fn an_error_acknowledges_nothing() {
-        for (status, body) in [(500, ""), (200, "Error: timeout"), (200, r#"{"error": "not the leader"}"#)] {
+        for (status, body) in
+            [(500, ""), (200, "Error: timeout"), (200, r#"{"error": "not the leader"}"#), (200, r#"{"code": "fail"}"#)]
+        {
             assert!(!http(status, body).may_acknowledge() && !http(status, body).is_specific(), "{body}");
         }
         assert!(http(201, r#"{"error": null}"#).may_acknowledge() && http(400, "no such key").is_specific());
