@@ -4,7 +4,8 @@ use seedstorm_application::spec::PROTOCOL;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{CoverageGap, Tally};
+use super::coverage::CoverageGap;
+use super::tally::Tally;
 
 /// A pass is vacuous unless one in this many operations succeeds. In correct stores, two of three do.
 const SERVES_EVERY: u64 = 10;

@@ -8,9 +8,7 @@ use std::task::Poll;
 
 use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
-use seedstorm_supervisor::{Command, Exit, Helper, Machine};
-
-use crate::world::NodeWorld;
+use seedstorm_supervisor::{Command, Exit, Helper, Machine, World};
 
 /// How many bytes of a command's output are kept.
 const LONGEST: usize = 1 << 20;
@@ -50,7 +48,7 @@ impl Processes {
     }
 
     /// Starts the new processes, collects the output of the others, and kills those for which nobody waits any more.
-    pub(crate) fn update(&self, machine: &mut Machine<NodeWorld>) {
+    pub(crate) fn update(&self, machine: &mut Machine<impl World>) {
         self.all.borrow_mut().retain(|shared| {
             let process = &mut *shared.borrow_mut();
             if Rc::strong_count(shared) == 1 {
