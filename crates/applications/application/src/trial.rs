@@ -114,7 +114,7 @@ pub fn complete(
     }
     let mut level = None;
     stored::edit(&mut scenario.params, |settings| {
-        level = settings.fault_level.take_if(|level| *level != FaultLevel::Cluster)
+        level = settings.fault_level.take_if(|level| *level != FaultLevel::Cluster);
     })?;
     scenario.faults = presets::completed(&scenario.faults, level, scale, on_loopback, &application)?;
     timing::complete(&mut scenario.faults, profile);

@@ -54,8 +54,15 @@ struct Store {
     last_writer: Cell<Option<usize>>,
     /// The key of the last write that was acknowledged.
     last_key: RefCell<String>,
-    /// The requests that are not in the records yet: the place of the server, whether it was a read, and the error.
-    results: RefCell<Vec<(usize, bool, Result<(), String>)>>,
+    /// The requests that are not in the records yet.
+    results: RefCell<Vec<Asked>>,
+}
+
+/// A request to the server at this place, and its error.
+struct Asked {
+    place: usize,
+    is_read: bool,
+    result: Result<(), String>,
 }
 
 /// One operation in progress.
@@ -109,7 +116,7 @@ impl Operation<'_> {
 
     fn record(&self, place: usize, is_read: bool, is_served: bool, result: &Result<Response, NoAnswer>) {
         let result = if is_served { Ok(()) } else { Err(self.store.channel.show_result(result)) };
-        self.store.results.borrow_mut().push((place, is_read, result));
+        self.store.results.borrow_mut().push(Asked { place, is_read, result });
     }
 
     /// A value is sent to another server only if it has certainly not reached the previous one.
@@ -304,7 +311,7 @@ impl StoreClients {
             let error = || Err(format!("put of 1 kB, so clients wrote only small values: {refusal}"));
             records.by_operation.entry("large put").or_insert_with(error);
         }
-        for (place, is_read, result) in self.store.results.take() {
+        for Asked { place, is_read, result } in self.store.results.take() {
             let server: (NodeId, &str) = (channel.servers[place].node, &channel.servers[place].name);
             records.add(server, is_read && all_read, result);
         }
