@@ -234,6 +234,10 @@ pub struct Settings {
     /// `seedstorm test` sets this with its default faults, because it then records all tests in another run.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub short_trial: bool,
+    /// The number of tests after which the trial run ends, in place of 100. Without `short_trial`, it also ends there
+    /// if they send no requests, and so do all seeds. seedstorm sets this field itself.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub trial_tests: Option<usize>,
     /// Whether seed 0 then ends there too. `seedstorm test` sets this if a time limit decides how many seeds run.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub short_first_seed: bool,
@@ -491,6 +495,7 @@ impl Default for Settings {
             only_test: None,
             last_test: None,
             short_trial: false,
+            trial_tests: None,
             short_first_seed: false,
             large_suite: None,
             run_tests: None,

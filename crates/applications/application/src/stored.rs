@@ -238,6 +238,12 @@ pub fn check_builds_nothing(Scenario { params, params_of, .. }: &Scenario) -> Re
     Ok(())
 }
 
+/// Whether the tests of a scenario send one request at a time, as they do in a run with a broken call.
+#[must_use]
+pub fn is_stepped(scenario: &Scenario) -> bool {
+    scenario.params.contains_key("stepping")
+}
+
 /// Whether a file is the scenario of an application, and has `params` that settings can be added to.
 #[must_use]
 pub fn is_application(document: &Document) -> bool {

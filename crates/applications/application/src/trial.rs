@@ -190,7 +190,7 @@ fn add_boot(
         settings.suite_starts_at = discovery.suite_starts_at.map(|at| at.since(Time::ZERO));
         settings.large_suite.clone_from(&discovery.large_suite);
         // Without these, a reproducer is the same whichever options have led to it.
-        settings.short_trial = false;
+        (settings.short_trial, settings.trial_tests) = (false, None);
         settings.short_first_seed &= discovery.is_partial();
         if let Some(time) = discovery.test_time.filter(|_| settings.suite && !discovery.is_partial()) {
             settings.test_timeout.get_or_insert(DEFAULT_TIMEOUT + Span::secs(time.0 / Span::secs(1).0).times(2));

@@ -6,6 +6,7 @@
 mod choices;
 pub(crate) mod visits;
 
+use seedstorm_application::stored;
 use seedstorm_base::time::Span;
 use seedstorm_kernel::runner::Runner;
 use seedstorm_kernel::scenario::Scenario;
@@ -25,7 +26,7 @@ pub(crate) type Versions = Vec<Vec<FaultEntry>>;
 /// Whether any of these faults could get a better trigger. The step of a broken call is tied to its test already.
 pub(crate) fn applies(runner: &dyn Runner, scenario: &Scenario, timeline: &[FaultEntry]) -> bool {
     runner.capabilities().has_requests_and_logs
-        && !scenario.params.contains_key("stepping")
+        && !stored::is_stepped(scenario)
         && timeline.iter().any(|entry| entry.test().is_none())
 }
 

@@ -32,7 +32,7 @@ mod verdict;
 mod warnings;
 
 pub use corpus::{CorpusCase, CorpusSearch, CorpusStatus};
-pub use coverage::{Coverage, CoverageGap, TooFewRuns, holds_unless_seen};
+pub use coverage::{Coverage, CoverageGap, GapWords, TooFewRuns, holds_unless_seen};
 pub use determinism::{DeterminismCheck, Nondeterminism, RecheckSample};
 pub use engine::{
     CampaignOptions, CampaignOutcome, ProgressListener, Recheck, StopReason, run, run_guided, run_rechecking,

@@ -14,6 +14,7 @@ use std::num::NonZeroUsize;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 
+use seedstorm_application::stored;
 use seedstorm_kernel::panics::catch_panic;
 use seedstorm_kernel::scenario::{Scenario, ScenarioError};
 use seedstorm_kernel::sim::{Failure, Outcome};
@@ -113,7 +114,7 @@ pub fn check(
 
 impl StoredCase {
     fn is_broken_call(&self) -> bool {
-        self.scenario.params.contains_key("stepping")
+        stored::is_stepped(&self.scenario)
     }
 }
 

@@ -23,3 +23,4 @@ pub(crate) mod run_request;
 pub(crate) mod saved_report;
 mod seeds;
 pub(crate) mod stages;
+mod trial;

@@ -1,6 +1,5 @@
 //! Connects the run on this thread with the command that started it. The command can cancel the run in the middle of an
-//! event, and can see what a slow run is doing. Nothing here changes a run that is neither cancelled nor a
-//! trial run.
+//! event, and can see what a slow run is doing. Nothing here changes a run that is not cancelled.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -54,7 +53,7 @@ struct Watch {
 }
 
 scoped_tls::scoped_thread_local!(static STOP: AtomicBool);
-scoped_tls::scoped_thread_local!(static HURRY: TrialDeadlines);
+scoped_tls::scoped_thread_local!(static TESTS: Mutex<EndedTests>);
 scoped_tls::scoped_thread_local!(static WATCH: Watch);
 
 static SLOW_RUNS: Mutex<Vec<(ThreadId, SlowRun)>> = Mutex::new(Vec::new());
@@ -90,28 +89,43 @@ pub fn check_cancelled() {
     }
 }
 
-/// When the trial run of a suite leaves out its remaining tests.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct TrialDeadlines {
-    /// This applies if the run that records the calls will go through all tests anyway.
-    pub before_recording: Instant,
-    /// This applies if the seeds will end with the same test.
-    pub otherwise: Instant,
-}
+/// The tests that have ended in some runs. A run that is cancelled has no other result.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct EndedTests(BTreeMap<String, (usize, bool)>);
 
-/// Gives these deadlines to the trial runs that `act` makes.
-pub fn hurrying<T>(after: Option<TrialDeadlines>, act: impl FnOnce() -> T) -> T {
-    match after {
-        Some(after) => HURRY.set(&after, act),
-        None => act(),
+impl EndedTests {
+    /// Their number.
+    #[must_use]
+    pub fn len(&self) -> usize {
+        self.0.len()
+    }
+
+    /// Whether there are none.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// The tests that have failed the last time, each with its position among all.
+    pub fn failed(&self) -> impl Iterator<Item = (usize, &str)> {
+        self.0.iter().filter(|(_, (_, has_passed))| !has_passed).map(|(name, (position, _))| (*position, name.as_str()))
     }
 }
 
-/// Whether the deadline of the trial run on this thread has passed.
-#[must_use]
-pub fn is_hurried(precedes_recording: bool) -> bool {
-    let deadline = |all: &TrialDeadlines| if precedes_recording { all.before_recording } else { all.otherwise };
-    HURRY.is_set() && Instant::now() >= HURRY.with(deadline)
+/// Adds the tests that end in the runs that `act` makes to `tests`.
+pub fn noting_tests<T>(tests: &Mutex<EndedTests>, act: impl FnOnce() -> T) -> T {
+    TESTS.set(tests, act)
+}
+
+/// A test of the run on this thread has ended.
+pub fn note_test(name: &str, has_passed: bool) {
+    if TESTS.is_set() {
+        TESTS.with(|tests| {
+            let tests = &mut tests.lock().unwrap_or_else(PoisonError::into_inner).0;
+            let position = tests.len();
+            tests.entry(name.to_owned()).or_insert((position, has_passed)).1 = has_passed;
+        });
+    }
 }
 
 /// Makes the run that `run` makes visible to [`slowest`] while it is slow.

@@ -24,7 +24,7 @@ use crate::results::{AttemptEnd, AttemptResult, CallResults, Injection, PointRes
 use order::Pass;
 use scripts::{Race, later_reads};
 
-/// At one in this many points, all later tests run if the application hides the fault.
+/// At one in this many points, all later tests run in the last pass if the application hides the fault.
 const TO_END_EVERY: usize = 8;
 
 /// What the choice of faults must know about the services.
@@ -74,7 +74,7 @@ impl Schedule {
         fault: Injection,
         (step, (call, nth)): (usize, (SeenCall, u32)),
     ) -> &mut Attempt {
-        let PointResult { route, status, caller, callee, call: name, is_empty, attempts } = &mut self.points[point];
+        let PointResult { route, status, caller, callee, call: name, is_empty, attempts, .. } = &mut self.points[point];
         let earlier = attempts.iter().filter(|it| it.fault == fault).count();
         let key = content_hash(&([route, status, caller, callee, name], is_empty, fault.name(), earlier));
         let (place, (is_thorough, shard_key, race, signal)) = ((point, attempts.len()), Default::default());
@@ -127,6 +127,7 @@ impl Schedule {
                     callee: names.of(step.request.callee).to_string(),
                     call: step.route().to_string(),
                     is_empty: false,
+                    is_write: true,
                     attempts: Vec::new(),
                 });
                 self.add(
@@ -251,16 +252,24 @@ pub fn attempts(reference: &Reference, services: &dyn Services) -> (Vec<Attempt>
     order::arrange(&mut schedule, reference, &points);
     let Schedule { attempts, points } = schedule;
     let unread_routes = reference.unread_routes();
-    let mut results = CallResults { has_reference: true, points, unread_routes, ..CallResults::default() };
+    let tests = reference.tests() as u64;
+    let mut results = CallResults { has_reference: true, tests, points, unread_routes, ..CallResults::default() };
     reference.gaps(!attempts.is_empty()).into_iter().for_each(|gap| results.add_gap(gap));
     (attempts, results)
 }
 
 impl Attempt {
-    /// What identifies it in another reference run. That of a pair can change if its route gains further pairs.
+    /// What identifies it in a longer part of the same recording, even if its route has got another name there.
     #[must_use]
-    pub fn key(&self) -> u64 {
-        self.key
+    pub fn id(&self) -> u64 {
+        let partner = self.race.as_ref().map(|race| race.partner);
+        content_hash(&(self.step, self.call.id.0, self.fault.name(), partner))
+    }
+
+    /// Whether it can be made before the recording has ended. Only the whole suite shows that no test uses a socket.
+    pub(crate) fn suits_a_part(&self, reference: &Reference) -> bool {
+        let is_in_process = self.call.id == reference.record.steps[self.step].request.id;
+        self.pass != Pass::Last && !self.is_thorough && !is_in_process
     }
 
     /// Whether it is the most promising one of a route that changes data.
@@ -290,8 +299,8 @@ impl Attempt {
     /// The experiment with shortcuts that precedes [the thorough one](Self::experiment), if it has one.
     #[must_use]
     pub fn brief(&self, thorough: &Experiment) -> Option<Experiment> {
-        let Procedure::Screen { runs_to_end, .. } = thorough.procedure else { return None };
-        let procedure = Procedure::Screen { runs_to_end, is_brief: true };
+        let Procedure::Screen { .. } = thorough.procedure else { return None };
+        let procedure = Procedure::Screen { runs_to_end: false, is_brief: true };
         (!self.is_thorough).then(|| Experiment {
             procedure,
             freeze: SHORT_FREEZE.min(thorough.freeze),

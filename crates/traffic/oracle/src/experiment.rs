@@ -98,8 +98,8 @@ pub enum Procedure {
     Screen {
         /// Whether all later tests run if the application has hidden the fault.
         runs_to_end: bool,
-        /// Whether the run ends as soon as a copy of the request or the affected test has shown the recovery. The
-        /// command is then never repeated, and a service that exits is restarted only after the outage.
+        /// Whether the run ends as soon as a copy of the request or the affected test has shown the recovery, and
+        /// at the latest with that test. A service that exits is then restarted only after the outage.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         is_brief: bool,
     },

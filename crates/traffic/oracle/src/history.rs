@@ -10,7 +10,6 @@ use serde::{Deserialize, Serialize};
 use crate::attempts::Attempt;
 use crate::record::Step;
 use crate::reference::Reference;
-use crate::results::{AttemptEnd, AttemptResult, CallResults};
 
 /// What earlier commands have recorded and tried. It consists of hashes, so it has no secrets.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -47,6 +46,19 @@ pub enum Urgency {
     Untried,
     /// The command with this number has last made it.
     Tried(u32),
+}
+
+/// What a command has done with one of its attempts.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Trace {
+    /// Whether the search is incomplete without it.
+    pub is_required: bool,
+    /// Whether it has been made.
+    pub is_tried: bool,
+    /// Whether it has had all its runs.
+    pub is_finished: bool,
+    /// If it has shown a violation: whether that needed its repetition in the last pass.
+    pub violation: Option<bool>,
 }
 
 /// What a command has covered together with the earlier ones.
@@ -102,12 +114,6 @@ fn route_of(reference: &Reference, step: usize) -> u64 {
 }
 
 impl History {
-    /// Whether it has all routes, so that any other one is new.
-    #[must_use]
-    pub fn knows_all_routes(&self) -> bool {
-        self.knows_all_routes
-    }
-
     /// The calls of a run that are new, by their routes.
     fn new_calls(&self, reference: &Reference) -> BTreeMap<u64, BTreeSet<CallId>> {
         let mut new: BTreeMap<u64, BTreeSet<CallId>> = BTreeMap::new();
@@ -146,13 +152,13 @@ impl History {
         attempts.map(urgency).collect()
     }
 
-    /// Adds a command that had these attempts with their ranks. Returns what all commands have covered, unless it is
+    /// Adds a command that has recorded the whole suite or a part. Returns what all commands have covered, unless it is
     /// the first.
     pub fn add(
         &mut self,
         reference: &Reference,
-        attempts: &[(u32, Attempt)],
-        results: &CallResults,
+        is_whole: bool,
+        attempts: &[(&Attempt, Trace)],
     ) -> Option<JointCoverage> {
         let (new, mut earlier) = (self.new_calls(reference), std::mem::take(&mut self.routes));
         for (index, step) in reference.record.steps.iter().enumerate() {
@@ -161,39 +167,33 @@ impl History {
             let route = self.routes.entry(hash).or_insert_with(kept);
             route.calls.extend(fingerprints(reference, step).into_iter().map(|(_, hash)| hash));
         }
-        if !results.has_reference {
+        if !is_whole {
             self.routes.append(&mut earlier);
         }
         let mut joint = JointCoverage { earlier_commands: self.commands, ..JointCoverage::default() };
         self.commands = self.commands.saturating_add(1);
-        self.knows_all_routes |= results.has_reference;
-        let violations = results.findings.iter().chain(&results.unconfirmed).filter(|it| !it.rule.is_warning());
-        let (failed, ranks) = (BTreeSet::from_iter(violations.map(|it| it.rank)), results.count_attempts());
+        self.knows_all_routes |= is_whole;
         let mut changed = BTreeSet::new();
-        for (rank, attempt) in attempts {
+        // Attempts in two tests can have the same key, and the one that has failed decides.
+        let mut attempts = attempts.to_vec();
+        attempts.sort_by_key(|(_, trace)| trace.violation.is_some());
+        for (attempt, trace) in attempts {
             let hash = route_of(reference, attempt.step);
             let route = self.routes.entry(hash).or_default();
-            let (point, row) = attempt.place;
-            let AttemptResult { end, awaits_last_pass, .. } = results.points[point].attempts[row];
-            if failed.contains(rank) || failed.contains(&(rank + ranks)) {
-                route.failed.insert(attempt.key, !failed.contains(rank));
-            } else if end != AttemptEnd::NotTried && !awaits_last_pass {
+            if let Some(needed_repetition) = trace.violation {
+                route.failed.insert(attempt.key, needed_repetition);
+            } else if trace.is_finished {
                 route.failed.remove(&attempt.key);
             }
-            route.tried.extend((end != AttemptEnd::NotTried).then_some((attempt.key, self.commands)));
+            route.tried.extend(trace.is_tried.then_some((attempt.key, self.commands)));
             changed.extend(new.contains_key(&hash).then_some(hash));
-            joint.planned_runs += u64::from(!attempt.is_optional());
-            joint.runs += u64::from(!attempt.is_optional() && route.tried.contains_key(&attempt.key));
+            joint.planned_runs += u64::from(trace.is_required);
+            joint.runs += u64::from(trace.is_required && route.tried.contains_key(&attempt.key));
         }
-        if !results.has_reference {
+        if !is_whole {
             (joint.runs, joint.planned_runs) = (0, 0);
         }
         (joint.earlier_commands > 0).then_some(JointCoverage { changed_routes: changed.len() as u64, ..joint })
-    }
-
-    /// Notes an attempt that has shown a violation in a part of the suite, and has not been repeated with all of it.
-    pub fn add_suspect(&mut self, reference: &Reference, attempt: &Attempt) {
-        self.routes.entry(route_of(reference, attempt.step)).or_default().failed.insert(attempt.key, false);
     }
 }
 
@@ -202,23 +202,22 @@ mod tests {
     use super::Urgency::{ChangedRoute, Failed, NewCall, Tried, Untried};
     use super::*;
     use crate::attempts::attempts;
-    use crate::results::{CallFinding, Injection};
+    use crate::results::Injection;
     use crate::tests::{Plain, edit, reference};
 
     const SUITE: &str = "POST /a -> 201; api>db UPDATE a; POST /b -> 201; api>db UPDATE b; api>db UPDATE c";
 
     /// Adds a command that has made the first attempts. One of them may have shown a violation.
-    fn add(history: &mut History, run: &str, made: usize, failed: Option<u32>) -> Option<JointCoverage> {
+    fn add(history: &mut History, run: &str, made: usize, failed: Option<usize>) -> Option<JointCoverage> {
         let reference = reference(run);
-        let (all, mut results) = attempts(&reference, &Plain);
-        all.iter()
-            .take(made)
-            .for_each(|it| results.points[it.place.0].attempts[it.place.1].end = AttemptEnd::Recovered);
-        let finding = r#"{"rule": "lost_work", "route": "", "variant": "", "rank": 0, "summary": "", "details": [],
-            "is_lasting": false}"#;
-        let finding: CallFinding = seedstorm_base::json::from_str(finding).unwrap();
-        results.findings.extend(failed.map(|rank| CallFinding { rank, ..finding }));
-        history.add(&reference, &Vec::from_iter((0..).zip(all)), &results)
+        let all = attempts(&reference, &Plain).0;
+        let trace = |(rank, attempt): (usize, &Attempt)| Trace {
+            is_required: !attempt.is_optional(),
+            is_tried: rank < made,
+            is_finished: rank < made,
+            violation: (Some(rank) == failed).then_some(false),
+        };
+        history.add(&reference, true, &Vec::from_iter(all.iter().zip(all.iter().enumerate().map(trace))))
     }
 
     /// The urgencies of the single outages, in the order of their calls.

@@ -7,6 +7,7 @@ pub mod experiment;
 pub mod history;
 pub mod label;
 mod names;
+pub mod parts;
 mod points;
 pub mod record;
 pub mod reference;

@@ -83,6 +83,7 @@ impl Point<'_> {
             callee: callee.to_string(),
             call: if *ordinal == 0 { shape.to_string() } else { format!("{shape} (call {})", ordinal + 1) },
             is_empty: *is_empty,
+            is_write: step.is_mutating(),
             attempts: Vec::new(),
         }
     }

@@ -14,7 +14,9 @@ use crate::tables::Tables;
 /// A suite with at most this many steps is run again after each fault.
 const SHORT_SUITE: usize = 25;
 /// How many steps after a change are searched for a read of it.
-const READ_WITHIN: usize = 20;
+pub(crate) const READ_WITHIN: usize = 20;
+/// The settings of a recording suit a suite if at most one in this many tests fails.
+pub const TOLERATED: usize = 5;
 
 /// The record of a reference run, with what follows from it for all steps.
 pub struct Reference {
@@ -115,6 +117,20 @@ impl Reference {
     #[must_use]
     pub fn failures(&self) -> (usize, usize) {
         (self.of_suite.failing_tests.len(), self.record.tests.iter().filter(|test| test.round == 0).count())
+    }
+
+    /// Whether the settings of the recording suit the application, as far as it shows.
+    #[must_use]
+    pub fn suits_settings(&self) -> bool {
+        let (failed, all) = self.failures();
+        self.record.tls_databases.is_empty() && failed * TOLERATED <= all
+    }
+
+    /// Each earlier name of a route that has got another one, with that.
+    #[must_use]
+    pub fn renamed_routes(&self) -> BTreeMap<String, String> {
+        let routes = self.record.steps.iter().map(|step| (step.route(), self.routes.of(step.route())));
+        routes.filter(|(old, new)| old != new).map(|(old, new)| (old.to_string(), new.to_string())).collect()
     }
 
     /// The number of tests that the command has reported.

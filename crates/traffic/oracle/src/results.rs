@@ -212,7 +212,7 @@ impl AttemptResult {
 }
 
 /// A call that a route makes, with the faults that are tried there.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PointResult {
     /// The request of the test, such as `DELETE /carts/#`.
     pub route: String,
@@ -226,6 +226,9 @@ pub struct PointResult {
     pub call: String,
     /// Whether it finds or changes nothing without faults.
     pub is_empty: bool,
+    /// Whether its route may change data.
+    #[serde(default)]
+    pub is_write: bool,
     /// The attempts. A fault may be tried in several tests.
     pub attempts: Vec<AttemptResult>,
 }
@@ -282,6 +285,9 @@ pub struct Race {
 pub struct CallResults {
     /// Whether the reference run has ended. Otherwise the points are those of its first requests, if any.
     pub has_reference: bool,
+    /// The number of tests that have ended in that run.
+    #[serde(default)]
+    pub tests: u64,
     /// The points, in the same order in every shard.
     pub points: Vec<PointResult>,
     /// The findings, in the order of their identities.
@@ -333,6 +339,12 @@ impl CallFinding {
         self.race.is_some() && self.race.as_ref().map(damage) == other.race.as_ref().map(damage)
     }
 
+    /// Whether both are equal, or races with the same damage. The user is told of only one.
+    #[must_use]
+    pub fn has_same_cause(&self, other: &Self) -> bool {
+        self.identity() == other.identity() || self.has_same_damage(other)
+    }
+
     /// What equal findings have in common.
     #[must_use]
     pub fn identity(&self) -> (Rule, &str, &str) {
@@ -343,12 +355,6 @@ impl CallFinding {
 impl CallResults {
     fn place_of(&self, finding: &CallFinding) -> Result<usize, usize> {
         self.findings.binary_search_by(|known| known.identity().cmp(&finding.identity()))
-    }
-
-    /// The number of all attempts. The last pass adds it to the rank of one that it repeats.
-    #[must_use]
-    pub fn count_attempts(&self) -> u32 {
-        self.points.iter().map(|point| point.attempts.len() as u32).sum()
     }
 
     /// Whether [`add_finding`](Self::add_finding) would keep this finding.

@@ -1,4 +1,4 @@
-//! Ends a suite early: after the setting `last_test`, or when a trial run has seen enough or must hurry.
+//! Ends a suite early: after the setting `last_test`, or when a trial run has seen enough.
 
 use seedstorm_kernel::activity;
 use seedstorm_model::process::capture::{Packet, PacketContent};
@@ -56,11 +56,14 @@ impl Lifecycle {
             match change {
                 TestProgress::Ended(test) if state.ended.is_none() && test.status != Status::Skipped => {
                     *(if test.status == Status::Passed { &mut state.passed } else { &mut state.failed }) += 1;
-                    let has_seen_enough = is_short && state.passed >= LARGE_SUITE.max(state.failed);
+                    let has_seen_enough = if settings.short_trial {
+                        is_short && state.passed >= settings.trial_tests.unwrap_or(LARGE_SUITE).max(state.failed)
+                    } else {
+                        is_trial && settings.trial_tests.is_some_and(|tests| state.passed + state.failed >= tests)
+                    };
                     let is_last = !is_trial && settings.last_test.as_ref() == Some(&test.name);
-                    let is_hurried = is_trial && state.passed > 0 && activity::is_hurried(is_short);
-                    self.agenda.report.was_hurried = is_hurried;
-                    state.ended = (has_seen_enough || is_last || is_hurried).then(|| test.name.clone());
+                    state.ended = (has_seen_enough || is_last).then(|| test.name.clone());
+                    activity::note_test(&test.name, test.status == Status::Passed);
                 }
                 TestProgress::Began(name) if state.ended.as_ref().is_some_and(|last| last != name) => {
                     self.agenda.report.last_tried.clone_from(&state.ended);

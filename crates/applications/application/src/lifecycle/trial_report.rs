@@ -47,8 +47,6 @@ pub struct TrialReport {
     pub sensitive_tests: Vec<TestProfile>,
     /// The last test of a suite that was cut short.
     pub last_tried: Option<String>,
-    /// Whether the command has asked for that, because it is short of time.
-    pub was_hurried: bool,
     /// Whether the tests may have sent a request whose calls can be broken.
     pub has_requests: bool,
 }

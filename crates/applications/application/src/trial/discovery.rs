@@ -183,7 +183,9 @@ impl Discovery {
         if activity::is_cancelled() {
             return result;
         }
-        if is_new && let Ok(found) = &result {
+        // A command whose time ends before its first seed relies on the trial run to name the tests that fail.
+        let is_suite = stored::read(&scenario.params)?.suite;
+        if let Some(found) = result.as_ref().ok().filter(|found| is_new && (found.has_passed || !is_suite)) {
             runner.store_result(&json::to_string(found));
         }
         if known.len() >= KEPT {

@@ -73,6 +73,7 @@ impl Protocol for AnyProgram {
         "only_test",
         "last_test",
         "short_trial",
+        "trial_tests",
         "short_first_seed",
         "large_suite",
         "run_tests",

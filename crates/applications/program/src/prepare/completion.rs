@@ -78,8 +78,7 @@ impl TrialRunner for Trials<'_> {
             stops_before_tests && context.trial.tests_begin.is_some() || !context.trial.unhealthy.is_empty();
         let has_panicked =
             |result: &RunResult| result.outcome.violation.as_ref().is_some_and(|it| it.property == PANIC);
-        let depends_on_time = context.loops.too_long.is_some() || context.trial.was_hurried;
-        if depends_on_time || result.as_ref().map_or(!has_known_end, has_panicked) {
+        if context.loops.too_long.is_some() || result.as_ref().map_or(!has_known_end, has_panicked) {
             self.entry.take();
         }
         let names = || Application::of(scenario).map(|application| application.names()).unwrap_or_default();

@@ -1,7 +1,8 @@
 //! Makes one attempt: a cheap screening run, and further runs that confirm or dismiss what it has shown.
 //!
-//! A later pass over an attempt takes the same steps as the first, and finds the runs of that one in its task.
+//! A later check of an attempt takes the same steps as the first, and finds the runs of that one in its memo.
 
+mod memo;
 mod scripts;
 
 use std::sync::Arc;
@@ -11,15 +12,19 @@ use seedstorm_base::time::Span;
 use seedstorm_kernel::scenario::Reproducer;
 use seedstorm_kernel::sim::{Failure, FailureKind};
 use seedstorm_model::fault::FaultEntry;
+use seedstorm_oracle::attempts::Attempt;
 use seedstorm_oracle::comparison::Comparison;
 use seedstorm_oracle::experiment::{Course, Experiment, FULL_FREEZE, Procedure, SHORT_FREEZE};
 use seedstorm_oracle::results::{AttemptEnd, CallFinding, Gap, Injection, Rule};
 use seedstorm_oracle::rules::{Objection, is_suspect, is_worth_retrying, judge};
 
-use super::queue::{Pass, Task};
+use super::Observer;
+use super::catalog::Recording;
 use super::runs::{Finished, Halt};
-use super::search::Search;
 use super::trunk::Trunk;
+use super::work::{Assignment, Certainty, Check, Checked, Conclusion, Dismissal, Observation};
+use memo::Memo;
+pub(super) use memo::Memos;
 
 /// The freezes that are tried if a test does not survive the full one, even without a fault.
 const SHORTER_FREEZES: [Span; 2] = [Span::secs(50), Span::secs(8)];
@@ -28,14 +33,18 @@ const SHORTER_FREEZES: [Span; 2] = [Span::secs(50), Span::secs(8)];
 const AGREEING_PAIRS: u64 = 4;
 
 pub(super) struct Investigation<'a, 'r> {
-    shared: &'a Search<'a>,
+    attempt: &'a Attempt,
+    recording: &'a Recording<'r>,
     trunk: &'a mut Trunk<'r>,
-    task: &'a mut Task,
-    /// The pass that must follow this one.
-    next_pass: Option<Pass>,
-    rank: u32,
-    step: usize,
-    /// Its experiment without shortcuts, and the one with shortcuts if this pass begins with that.
+    observer: &'a dyn Observer,
+    /// It also gets the findings of this check.
+    work: Assignment,
+    memo: Memo,
+    checked: Checked,
+    /// The check that must follow this one.
+    next: Option<Check>,
+    objection: Option<Dismissal>,
+    /// Its experiment without shortcuts, and the one with shortcuts if this check begins with that.
     first: Experiment,
     brief: Option<Experiment>,
     fault: FaultEntry,
@@ -64,19 +73,63 @@ fn undone(run: &Finished) -> Option<(usize, bool)> {
 }
 
 impl<'a, 'r> Investigation<'a, 'r> {
-    pub(super) fn new(shared: &'a Search<'a>, trunk: &'a mut Trunk<'r>, task: &'a mut Task) -> Self {
-        let (attempt, reference) = (&shared.attempts[task.index].1, &shared.recorded.reference);
-        let (first, fault) = (attempt.experiment(reference), attempt.entry(reference));
-        let brief = attempt.brief(&first).filter(|_| task.pass != Pass::Last);
-        let (rank, step, next_pass) = (shared.rank_of(task), attempt.step, brief.as_ref().map(|_| Pass::Last));
-        Self { shared, trunk, task, next_pass, rank, step, first, brief, fault, pending: Vec::new() }
+    /// Makes one check of an attempt.
+    pub(super) fn check(
+        attempt: &Attempt,
+        recording: &Recording<'r>,
+        work: Assignment,
+        trunk: &mut Trunk<'r>,
+        memos: &Memos,
+        observer: &dyn Observer,
+    ) -> Checked {
+        let reference = &recording.recorded.reference;
+        let Some(attempt) = &attempt.renewed(reference) else {
+            let conclusion = Conclusion { end: AttemptEnd::Recovered, excused: 0, next: None, objection: None };
+            return Checked { conclusion: Some(conclusion), ..Checked::default() };
+        };
+        let first = attempt.experiment(reference);
+        let brief = attempt.brief(&first).filter(|_| !matches!(work.check, Check::Thorough { .. }));
+        let investigation = Investigation {
+            attempt,
+            recording,
+            trunk,
+            observer,
+            memo: memos.take(work.id),
+            work,
+            checked: Checked::default(),
+            next: brief.is_some().then_some(Check::Thorough { is_repetition: true }),
+            objection: None,
+            first,
+            brief,
+            fault: attempt.entry(reference),
+            pending: Vec::new(),
+        };
+        investigation.conclude(memos)
     }
 
-    /// Reports the findings. Returns the result so far, how many tests have failed with an excuse, and the pass that
-    /// must follow.
-    pub(super) fn run(mut self) -> Result<(AttemptEnd, u32, Option<Pass>), Halt> {
+    fn conclude(mut self, memos: &Memos) -> Checked {
+        let result = self.run();
+        self.checked.gaps.extend(self.trunk.refusal.take().map(Gap::NoSnapshot));
+        let (end, excused) = match result {
+            Ok(result) => result,
+            Err(Halt::Stopped) => return self.checked,
+            Err(Halt::Failed(why)) => {
+                self.checked.gaps.push(Gap::FailedRun(why));
+                (self.next, self.objection) = (None, Some(Dismissal::Confirmation));
+                (self.memo.end.unwrap_or(AttemptEnd::Inconclusive), 0)
+            }
+        };
+        memos.keep(self.work.id, self.memo, self.next);
+        Checked {
+            conclusion: Some(Conclusion { end, excused, next: self.next, objection: self.objection }),
+            ..self.checked
+        }
+    }
+
+    /// Returns the result so far, and how many tests have failed with an excuse.
+    fn run(&mut self) -> Result<(AttemptEnd, u32), Halt> {
         if self.first.script().is_some() {
-            return self.race().map(|end| (end, 0, self.next_pass));
+            return self.race().map(|end| (end, 0));
         }
         if self.first.procedure == Procedure::SendTwice {
             let control = self.control(self.first.clone(), Course::default())?;
@@ -88,27 +141,27 @@ impl<'a, 'r> Investigation<'a, 'r> {
         let Some(comparison) = screen.comparison() else {
             return Err(Halt::Failed(format!("a fault in {} has not met its call", self.first.route)));
         };
-        if self.task.pass != Pass::Recover {
-            self.task.end = self.follow_objections(&screen)?;
-            let has_retried = self.task.pass == Pass::Last && self.task.is_resumed;
+        if self.work.check != Check::Recover {
+            self.memo.end = self.follow_objections(&screen)?;
+            let has_retried = self.work.check == Check::Thorough { is_repetition: true };
             if is_worth_retrying(comparison) && !has_retried {
-                self.task.end = self.retry()?.max(self.task.end);
+                self.memo.end = self.retry()?.max(self.memo.end);
             }
         }
         if is_suspect(comparison) {
-            let is_searching = self.task.pass == Pass::Search && self.next_pass.is_none_or(|it| it == Pass::Last);
-            self.task.is_urgent |= is_searching && self.is_urgent(comparison);
-            if self.task.is_urgent || self.task.pass >= Pass::Recover {
-                self.task.end = self.check_recovery(comparison)?.max(self.task.end);
+            let is_searching = self.work.check == Check::Screen && self.next.is_none_or(|it| it > Check::Recover);
+            self.memo.is_urgent |= is_searching && self.is_urgent(comparison);
+            if self.memo.is_urgent || self.work.check >= Check::Recover {
+                self.memo.end = self.check_recovery(comparison)?.max(self.memo.end);
             } else {
-                self.postpone(Pass::Recover);
+                self.postpone(Check::Recover);
             }
         }
         let failed = comparison.failed_tests();
         let has_recovered = failed == 0 && comparison.has_usual_answer();
         let otherwise = if has_recovered { AttemptEnd::Recovered } else { AttemptEnd::FailedCleanly };
-        let end = self.task.end.unwrap_or(otherwise);
-        Ok((end, if end == AttemptEnd::Violated { 0 } else { failed }, self.next_pass))
+        let end = self.memo.end.unwrap_or(otherwise);
+        Ok((end, if end == AttemptEnd::Violated { 0 } else { failed }))
     }
 
     /// Returns the worst result of what the rules object to in the screening run.
@@ -117,7 +170,7 @@ impl<'a, 'r> Investigation<'a, 'r> {
         for suspected in &objections(screen) {
             let CallFinding { rule, variant, .. } = &suspected.finding;
             let is_usual =
-                *rule == Rule::ProgramFailure && self.shared.recorded.failed_assertion.as_ref() == Some(variant);
+                *rule == Rule::ProgramFailure && self.recording.recorded.failed_assertion.as_ref() == Some(variant);
             if rule.is_warning() {
                 end = end.max(self.warn(screen, suspected)?.then_some(AttemptEnd::Warned));
             } else if self.is_known(suspected) {
@@ -131,8 +184,7 @@ impl<'a, 'r> Investigation<'a, 'r> {
 
     /// Reports a new warning, unless the full freeze makes it go away. Returns whether it stays.
     fn warn(&mut self, screen: &Finished, suspected: &Objection) -> Result<bool, Halt> {
-        // What a part of the suite shows would be reported again.
-        if self.is_known(suspected) || !self.shared.recorded.is_whole {
+        if self.is_known(suspected) {
             return Ok(true);
         }
         if !screen.comparison().is_some_and(Comparison::is_cut_short) {
@@ -142,38 +194,47 @@ impl<'a, 'r> Investigation<'a, 'r> {
         objection(&run, suspected.finding.rule).map_or(Ok(false), |found| self.report(&run, &found).map(|()| true))
     }
 
-    fn postpone(&mut self, pass: Pass) {
-        self.next_pass = Some(self.next_pass.map_or(pass, |known| known.min(pass)));
+    fn postpone(&mut self, check: Check) {
+        self.next = Some(self.next.map_or(check, |known| known.min(check)));
     }
 
     /// Whether the search leaves a suspicion to the attempt that has had it first.
     fn is_left_to_another(&mut self, suspected: &Objection) -> bool {
-        let is_left = self.task.pass == Pass::Search && self.shared.results().has_equal(&suspected.finding);
+        let is_left = self.work.check == Check::Screen && self.work.known.has_equal(&suspected.finding);
         if is_left {
-            self.postpone(Pass::Repeat);
+            self.postpone(Check::Repeat);
         }
         is_left
     }
 
     /// Announces a violation that has passed its first control run. Returns whether its confirmation is postponed.
     fn announce(&mut self, run: &Finished, found: &Objection) -> Result<bool, Halt> {
-        let is_first = self.shared.suspect(self.finding(found), &self.reproducer(run, found)?);
-        let is_searching = self.task.pass == Pass::Search;
+        let is_first = !self.work.known.has_equal(&found.finding);
+        if is_first {
+            let finding = self.observe(run, found, Certainty::Suspected)?;
+            self.work.known.unconfirmed.push(finding);
+        }
+        let is_searching = self.work.check == Check::Screen;
         if is_searching {
-            self.postpone(if is_first { Pass::Confirm } else { Pass::Repeat });
+            self.postpone(if is_first { Check::Confirm } else { Check::Repeat });
         }
         Ok(is_searching)
     }
 
     fn branch(&mut self, experiment: Experiment) -> Result<Arc<Finished>, Halt> {
         if let Some((_, known)) =
-            self.task.runs.iter().find(|(fault, run)| *fault == self.fault && run.experiment == experiment)
+            self.memo.runs.iter().find(|(fault, run)| *fault == self.fault && run.experiment == experiment)
         {
             return Ok(Arc::clone(known));
         }
-        let run = self.shared.branch(self.trunk, self.step, experiment, &self.fault)?;
-        self.task.runs.push((self.fault.clone(), Arc::clone(&run)));
+        let run = self.new_branch(experiment, &self.fault.clone())?;
+        self.memo.runs.push((self.fault.clone(), Arc::clone(&run)));
         Ok(run)
+    }
+
+    fn new_branch(&mut self, experiment: Experiment, fault: &FaultEntry) -> Result<Arc<Finished>, Halt> {
+        self.trunk.go_to(self.attempt.step)?;
+        self.trunk.branch(self.attempt.step, experiment, fault).map(Arc::new)
     }
 
     fn control(&mut self, experiment: Experiment, course: Course) -> Result<Arc<Finished>, Halt> {
@@ -181,15 +242,16 @@ impl<'a, 'r> Investigation<'a, 'r> {
     }
 
     fn finding(&self, objection: &Objection) -> CallFinding {
-        CallFinding { rank: self.rank, ..objection.finding.clone() }
+        CallFinding { rank: self.work.rank, ..objection.finding.clone() }
     }
 
     fn is_known(&self, objection: &Objection) -> bool {
-        !self.shared.results().would_keep(&self.finding(objection))
+        !self.work.known.would_keep(&self.finding(objection))
     }
 
-    fn unconfirmed(&self) -> Option<AttemptEnd> {
-        self.shared.results().add_gap(Gap::FailingControl(self.first.route.to_string()));
+    fn unconfirmed(&mut self, why: Dismissal) -> Option<AttemptEnd> {
+        self.objection = Some(why);
+        self.checked.gaps.push(Gap::FailingControl(self.first.route.to_string()));
         Some(AttemptEnd::Inconclusive)
     }
 
@@ -216,12 +278,12 @@ impl<'a, 'r> Investigation<'a, 'r> {
             if !self.fails_without_fault(&run, &found)? {
                 break (run, found);
             }
-            let Some(freeze) = shorter.next() else { return Ok(self.unconfirmed()) };
+            let Some(freeze) = shorter.next() else { return Ok(self.unconfirmed(Dismissal::Control)) };
             experiment.freeze = freeze;
         };
         // Ten routes may overwrite the same rows. Only the one that reports show is confirmed from the boot.
-        let is_shown = |it: &CallFinding| it.reproducer.is_some() && it.rank < self.rank;
-        if self.shared.results().findings.iter().any(|it| is_shown(it) && it.has_same_damage(&found.finding)) {
+        let is_shown = |it: &CallFinding| it.reproducer.is_some() && it.rank < self.work.rank;
+        if self.work.known.findings.iter().any(|it| is_shown(it) && it.has_same_damage(&found.finding)) {
             return self.report(&run, &found).map(|()| Some(AttemptEnd::Violated));
         }
         if self.announce(&run, &found)? {
@@ -235,8 +297,11 @@ impl<'a, 'r> Investigation<'a, 'r> {
             if undone(&varied) != undone(&run) || objection(&varied, rule).is_none() {
                 varied = self.branch(with(experiment.freeze))?;
             }
-            if objection(&varied, rule).is_none() || self.fails_without_fault(&varied, &found)? {
-                return Ok(self.unconfirmed());
+            if objection(&varied, rule).is_none() {
+                return Ok(self.unconfirmed(Dismissal::Confirmation));
+            }
+            if self.fails_without_fault(&varied, &found)? {
+                return Ok(self.unconfirmed(Dismissal::Control));
             }
         }
         self.pending.push((experiment, found));
@@ -255,8 +320,8 @@ impl<'a, 'r> Investigation<'a, 'r> {
     /// for it, and leave no time for other calls. So it is made at once only for a dead link, and in a long suite only
     /// for the first.
     fn is_urgent(&self, screen: Comparison<'_>) -> bool {
-        let is_first = || !self.shared.has_checked_dead_link.swap(true, Ordering::Relaxed);
-        self.shared.recorded.is_whole && screen.has_dead_link() && (self.first.usual.may_rerun || is_first())
+        let is_first = || !self.recording.has_checked_dead_link.swap(true, Ordering::Relaxed);
+        self.recording.recorded.is_whole && screen.has_dead_link() && (self.first.usual.may_rerun || is_first())
     }
 
     fn check_recovery(&mut self, screen: Comparison<'_>) -> Result<Option<AttemptEnd>, Halt> {
@@ -271,12 +336,12 @@ impl<'a, 'r> Investigation<'a, 'r> {
         let experiment = Experiment { procedure: Procedure::Recover, ..self.first.clone() };
         let run = self.branch(experiment.clone())?;
         if run.comparison().is_some_and(Comparison::has_lasting_errors) {
-            self.shared.results().add_gap(Gap::LastingErrors(self.first.route.to_string()));
+            self.checked.gaps.push(Gap::LastingErrors(self.first.route.to_string()));
             return Ok(Some(AttemptEnd::Inconclusive));
         }
         let Some(found) = objection(&run, Rule::NoRecovery) else { return Ok(None) };
         if self.fails_without_fault(&run, &found)? {
-            return Ok(self.unconfirmed());
+            return Ok(self.unconfirmed(Dismissal::Control));
         }
         if !self.announce(&run, &found)? {
             self.pending.push((experiment, found));
@@ -298,24 +363,36 @@ impl<'a, 'r> Investigation<'a, 'r> {
                     end = Some(AttemptEnd::Violated);
                     continue;
                 }
-                None => self.shared.runs.plain(experiment, &self.fault)?,
+                None => self.recording.runs.plain(experiment, &self.fault)?,
             };
             if let Some(confirmed) = same(&plain) {
                 self.report(&plain, &confirmed)?;
                 end = Some(AttemptEnd::Violated);
             } else {
-                end = end.max(self.unconfirmed());
+                end = end.max(self.unconfirmed(Dismissal::Confirmation));
             }
             last = Some(plain);
         }
         Ok(end)
     }
 
-    fn report(&self, run: &Finished, found: &Objection) -> Result<(), Halt> {
+    fn report(&mut self, run: &Finished, found: &Objection) -> Result<(), Halt> {
         if !self.is_known(found) {
-            self.shared.report(self.finding(found), &self.reproducer(run, found)?);
+            let finding = self.observe(run, found, Certainty::Established)?;
+            self.work.known.add_finding(finding);
         }
         Ok(())
+    }
+
+    /// Has the reproducer of a finding saved, and adds the finding to the result of this check.
+    fn observe(&mut self, run: &Finished, found: &Objection, certainty: Certainty) -> Result<CallFinding, Halt> {
+        let mut finding = self.finding(found);
+        let is_accepted = self.observer.is_accepted(&finding);
+        if !is_accepted {
+            self.observer.save(&mut finding, &self.reproducer(run, found)?, certainty);
+        }
+        self.checked.observations.push(Observation { finding: finding.clone(), certainty, is_accepted });
+        Ok(finding)
     }
 
     fn reproducer(&self, run: &Finished, found: &Objection) -> Result<Reproducer, Halt> {
@@ -328,6 +405,6 @@ impl<'a, 'r> Investigation<'a, 'r> {
         });
         let experiment = run.comparison().map_or_else(|| run.experiment.clone(), Comparison::with_outcome);
         let (experiment, verdict) = (Experiment { rule, ..experiment }, of_rule.or(run.outcome.failure()));
-        self.shared.runs.reproducer((&experiment, &self.fault), &run.outcome, verdict)
+        self.recording.runs.reproducer((&experiment, &self.fault), &run.outcome, verdict)
     }
 }

@@ -16,6 +16,7 @@ use seedstorm_oracle::stored::{Gone, aim};
 
 use super::runs::{Halt, Runs};
 use super::trunk::Trunk;
+use super::walk::record;
 
 /// The result of [`reaim`].
 pub enum Reaimed {
@@ -56,8 +57,7 @@ fn with_new_controls(
 /// Replaces the numbers and the usual results in an experiment and its fault.
 fn renew(trunk: &mut Trunk<'_>, experiment: &mut Experiment, entry: &mut FaultEntry) -> Result<(), Reaimed> {
     if let Fault::Request(fault) = &mut entry.kind {
-        (*experiment, *fault) =
-            aim(&trunk.record(&mut |_, _, _| ())?.reference, experiment, fault).map_err(Reaimed::Gone)?;
+        (*experiment, *fault) = aim(&record(trunk)?.reference, experiment, fault).map_err(Reaimed::Gone)?;
     }
     if let Some(script) = experiment.script() {
         *experiment = experiment.with_script(with_new_controls(trunk, (experiment, entry), script)?);
@@ -82,7 +82,7 @@ pub fn reaim(
     stop: &AtomicBool,
 ) -> Result<Reaimed, ScenarioError> {
     let (mut scenario, mut plan) = (scenario.clone(), plan.clone());
-    if scenario.params.contains_key("stepping")
+    if stored::is_stepped(&scenario)
         && let Some(mut stepping) = stored::read(&scenario.params)?.stepping
         && let Some(mut experiment) = stepping.experiment.take()
         && let Some(index) = plan.timeline.iter().position(|entry| entry.kind.request().is_some())

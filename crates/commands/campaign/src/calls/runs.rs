@@ -2,8 +2,10 @@
 
 use std::any::Any;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use seedstorm_application::lifecycle::Lifecycle;
+use seedstorm_application::spec::Application;
 use seedstorm_application::{large_suite, stored};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::runner::Runner;
@@ -63,6 +65,10 @@ pub(super) struct Runs<'a> {
     stop: &'a AtomicBool,
 }
 
+pub(super) fn locked<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
+    shared.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
 pub(super) fn lifecycle(run: &mut dyn LiveRun) -> &mut Lifecycle {
     run.driver().downcast_mut().expect("only applications have live runs")
 }
@@ -84,6 +90,10 @@ impl<'a> Runs<'a> {
         })?;
         let plan = FaultPlan { boot: plan.boot, ..FaultPlan::without_faults(plan.seeds) };
         Ok(Self { runner, scenario, plan, stepping, stop })
+    }
+
+    pub(super) fn application(&self) -> Result<Application, ScenarioError> {
+        Application::of(&self.scenario)
     }
 
     fn setup(&self, test: Option<(&Experiment, &FaultEntry)>) -> Result<(Scenario, FaultPlan), Halt> {

@@ -3,35 +3,14 @@
 use std::any::Any;
 use std::cell::Cell;
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
 
 use seedstorm_application::lifecycle::Lifecycle;
 use seedstorm_kernel::runner::live::{LiveRun, RunSnapshot};
-use seedstorm_kernel::sim::Outcome;
 use seedstorm_model::fault::FaultEntry;
 use seedstorm_oracle::experiment::Experiment;
-use seedstorm_oracle::reference::Reference;
-use seedstorm_oracle::stepper::Stepper;
 
 use super::runs::{Finished, Halt, Runs, lifecycle};
-
-/// How many snapshots a thread keeps, however long the suite is.
-const MOST_SNAPSHOTS: usize = 6;
-/// The reference run takes a snapshot when it has run this many times as long as the last one has taken.
-const WALK_PER_SNAPSHOT: u32 = 8;
-
-/// What the reference run has shown, or its first part.
-pub(super) struct Recorded {
-    pub(super) reference: Reference,
-    pub(super) is_whole: bool,
-    /// The assertion that fails in it, if any.
-    pub(super) failed_assertion: Option<String>,
-    /// Its real time until its first step, and from then on.
-    pub(super) time_of_boot: Duration,
-    pub(super) time_of_tests: Duration,
-}
-
-pub(super) type OnStep<'f, 'a> = &'f mut dyn FnMut(&mut Trunk<'a>, usize, &mut dyn FnMut() -> Option<Recorded>);
+use super::tuning::MOST_SNAPSHOTS;
 
 pub(super) struct Trunk<'a> {
     pub(super) runs: Runs<'a>,
@@ -43,7 +22,7 @@ pub(super) struct Trunk<'a> {
     pub(super) refusal: Cell<Option<String>>,
 }
 
-fn has_begun(driver: &dyn Any, step: usize) -> bool {
+pub(super) fn has_begun(driver: &dyn Any, step: usize) -> bool {
     driver.downcast_ref().and_then(Lifecycle::stepper).is_some_and(|stepper| stepper.steps_begun() > step)
 }
 
@@ -58,44 +37,7 @@ impl<'a> Trunk<'a> {
         Self { runs, run: None, snapshots: BTreeMap::new(), refusal: Cell::new(None) }
     }
 
-    /// Makes the reference run, and keeps snapshots of it. `on_step` gets the number of each step that begins, and a
-    /// function that returns what has been recorded until then.
-    pub(super) fn record(&mut self, on_step: OnStep<'_, 'a>) -> Result<Recorded, Halt> {
-        let mut since = Instant::now();
-        let mut run = self.runs.start()?;
-        lifecycle(&mut *run).record_reference();
-        let (mut time_of_boot, mut time_of_tests, mut next_snapshot) = Default::default();
-        for step in 0.. {
-            let is_there = self.runs.run_until(&mut *run, &|driver| has_begun(driver, step))?;
-            *(if step == 0 { &mut time_of_boot } else { &mut time_of_tests }) += since.elapsed();
-            since = Instant::now();
-            if !is_there || !lifecycle(&mut *run).stepper().is_some_and(Stepper::is_recording_tests) {
-                break;
-            }
-            if time_of_tests >= next_snapshot && !has_begun(run.driver(), step + 1) {
-                self.keep(step, &mut *run);
-                // Real time has chosen this step, so it must not show in the results.
-                self.refusal.take();
-                next_snapshot = time_of_tests + since.elapsed() * WALK_PER_SNAPSHOT;
-            }
-            on_step(self, step, &mut || {
-                let reference = Reference::new(lifecycle(&mut *run).record_so_far()?);
-                Some(Recorded { reference, is_whole: false, failed_assertion: None, time_of_boot, time_of_tests })
-            });
-            since = Instant::now();
-        }
-        match self.runs.run_to_end(run)? {
-            (Outcome { violation: Some(it), .. }, _, None) => {
-                Err(Halt::Failed(format!("without any fault, {}", it.evidence)))
-            }
-            (outcome, record, _) => {
-                let (reference, failed_assertion) = (Reference::new(record), outcome.violation.map(|it| it.property));
-                Ok(Recorded { reference, is_whole: true, failed_assertion, time_of_boot, time_of_tests })
-            }
-        }
-    }
-
-    fn keep(&mut self, step: usize, run: &mut dyn LiveRun) {
+    pub(super) fn keep(&mut self, step: usize, run: &mut dyn LiveRun) {
         let Some(snapshot) = self.unless_refused(run.snapshot()) else { return };
         self.snapshots.insert(step, snapshot);
         if self.snapshots.len() > MOST_SNAPSHOTS {

@@ -26,11 +26,12 @@ impl ScenarioResults {
         all.filter(|finding| !lists_finding(&self.accept, finding)).collect()
     }
 
-    /// The violations that are neither confirmed nor accepted.
+    /// The violations that are neither confirmed nor accepted, unless a confirmed one has the same cause.
     #[must_use]
     pub fn unconfirmed_call_findings(&self) -> Vec<&CallFinding> {
-        let all = self.calls.iter().flat_map(|calls| &calls.unconfirmed);
-        all.filter(|finding| !lists_finding(&self.accept, finding)).collect()
+        let (all, confirmed) = (self.calls.iter().flat_map(|calls| &calls.unconfirmed), self.new_call_findings());
+        let is_new = |finding: &&CallFinding| !confirmed.iter().any(|it| it.has_same_cause(finding));
+        all.filter(|finding| !lists_finding(&self.accept, finding)).filter(is_new).collect()
     }
 
     /// The names that would accept all remaining findings, in order.

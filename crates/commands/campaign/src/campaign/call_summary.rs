@@ -139,6 +139,10 @@ pub struct CallCounts {
     pub pairs: u64,
     /// The number of those that have not been tried.
     pub pairs_left: u64,
+    /// The number of routes that may change data and make calls.
+    pub write_routes: u64,
+    /// The number of those that have had a fault.
+    pub tried_routes: u64,
 }
 
 impl CallCounts {
@@ -146,6 +150,12 @@ impl CallCounts {
     #[must_use]
     pub fn of(calls: &CallResults) -> Self {
         let mut counts = Self { points: calls.points.len() as u64, ..Self::default() };
+        let mut routes = BTreeMap::<&str, bool>::new();
+        for point in calls.points.iter().filter(|point| point.is_write && !point.attempts.is_empty()) {
+            *routes.entry(&point.route).or_default() |= point.attempts.iter().any(|it| it.end != AttemptEnd::NotTried);
+        }
+        counts.write_routes = routes.len() as u64;
+        counts.tried_routes = routes.values().filter(|&&is_tried| is_tried).count() as u64;
         for point in &calls.points {
             counts.remaining += u64::from(!point.is_tried());
             for attempt in &point.attempts {
@@ -234,7 +244,7 @@ fn is_same_point((one, other): (&PointResult, &PointResult)) -> bool {
 }
 
 /// Adds the results of another shard. Returns false, and changes nothing, if it has other points.
-pub(super) fn merge(into: &mut Option<CallResults>, other: Option<CallResults>) -> bool {
+pub(crate) fn merge(into: &mut Option<CallResults>, other: Option<CallResults>) -> bool {
     let Some(mut other) = other else { return true };
     let sum = into.get_or_insert_default();
     let is_same = sum.points.len() == other.points.len() && sum.points.iter().zip(&other.points).all(is_same_point);
@@ -286,9 +296,7 @@ mod tests {
     #[test]
     fn an_enumeration_is_incomplete_until_all_attempts_are_made() {
         let incomplete = |counts: [u64; 3], has_reference| {
-            let [route, status, caller, callee, call] = Default::default();
-            let point = PointResult { route, status, caller, callee, call, is_empty: false, attempts: Vec::new() };
-            let points = Vec::from_iter((counts[1] > 0).then_some(point));
+            let points = Vec::from_iter((counts[1] > 0).then(PointResult::default));
             let calls = CallResults { has_reference, points, ..CallResults::default() };
             let incomplete = Incomplete::of(&calls, counts, Duration::from_secs(10));
             incomplete.map(|it| (it.runs, it.planned_runs, it.seconds_left))

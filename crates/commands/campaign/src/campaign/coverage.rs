@@ -7,6 +7,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+pub use text::GapWords;
+
 use super::frequencies::{Frequencies, Share};
 use super::run::Job;
 use super::seen;
@@ -132,6 +134,11 @@ pub enum CoverageGap {
     AnyCall,
     /// Calls were to be broken, but the time ran out before the first.
     AnyAttempt,
+    /// Tests have failed in the trial run, and the time ran out before a seed had ended.
+    Unexamined {
+        /// Their names.
+        tests: Vec<String>,
+    },
     /// Some calls were not broken by any shard.
     Calls {
         /// The number of points with an attempt that was not made.
@@ -257,7 +264,7 @@ impl CoverageGap {
             }
             Self::Operation { .. } | Self::Verdict { .. } | Self::AnyCheck | Self::Assertion { .. } => None,
             Self::AnyCall | Self::AnyAttempt | Self::Calls { .. } | Self::Bug { .. } | Self::Workload => None,
-            Self::Served { .. } => None,
+            Self::Served { .. } | Self::Unexamined { .. } => None,
         }
     }
 
@@ -265,7 +272,7 @@ impl CoverageGap {
     fn is_certain(&self, job: &Job<'_>) -> bool {
         match self {
             Self::Operation { .. } | Self::Verdict { .. } | Self::AnyCheck | Self::Assertion { .. } => true,
-            Self::AnyCall | Self::AnyAttempt | Self::Calls { .. } => true,
+            Self::AnyCall | Self::AnyAttempt | Self::Unexamined { .. } | Self::Calls { .. } => true,
             Self::Connection | Self::Tests { .. } | Self::Workload | Self::Served { .. } => true,
             Self::Fault { .. } => job.document.value()["faults"]["at_least_once"] == true,
             _ => false,

@@ -9,7 +9,7 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::call_summary::{self, CallCounts, Incomplete};
+use super::call_summary::{self, CallCounts, Incomplete, has_no_point};
 use super::corpus::CorpusCase;
 use super::coverage::{Coverage, CoverageGap, TooFewRuns};
 use super::determinism::DeterminismCheck;
@@ -186,8 +186,9 @@ impl ScenarioResults {
         let findings = self.tally.findings.iter().map(of_finding);
         let explored = self.explored.as_ref().map(Explored::verdict);
         let calls = self.new_call_findings().iter().any(|it| !it.rule.is_warning()).then_some(CampaignVerdict::Safety);
+        let incomplete = (self.is_incomplete() || self.has_untried_calls()).then_some(CampaignVerdict::Incomplete);
         findings
-            .chain([differed, vacuous, explored, calls].into_iter().flatten())
+            .chain([differed, vacuous, explored, calls, incomplete].into_iter().flatten())
             .min()
             .unwrap_or(CampaignVerdict::Holds)
     }
@@ -258,6 +259,12 @@ impl ScenarioResults {
     #[must_use]
     pub fn is_incomplete(&self) -> bool {
         self.incomplete.is_some() || matches!(self.extent, Some(Extent::OutOfTime(_)))
+    }
+
+    /// The other shards try the calls that one leaves.
+    fn has_untried_calls(&self) -> bool {
+        let calls = self.calls.as_ref().filter(|calls| self.call_shards.is_none() && !has_no_point(calls));
+        calls.is_some_and(|calls| !calls.has_reference || CallCounts::of(calls).remaining > 0)
     }
 
     /// Adds the results of another part of the same campaign.

@@ -31,6 +31,8 @@ pub enum CampaignVerdict {
     Vacuous,
     /// A run reached its limit of events.
     Endless,
+    /// No failure, but the time limit or an interrupt has left calls or tests of a suite untried. The exit code is 0.
+    Incomplete,
     /// None of these.
     Holds,
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::elements::{self, Element, keep_clients, set_workload};
 use super::search::Search;
+use seedstorm_application::stored;
 use seedstorm_base::ids::{ClientId, NodeId, OpId};
 use seedstorm_base::rng::Ratio;
 use seedstorm_base::time::{Span, Time};
@@ -29,7 +30,7 @@ impl Search<'_> {
     /// Whether the run judges a broken call. It then ends by itself, and is compared with a run without faults that had
     /// the same settings.
     pub(super) fn is_stepped(&self) -> bool {
-        self.best.scenario.params.contains_key("stepping")
+        stored::is_stepped(&self.best.scenario)
     }
 
     /// Cuts off the run after the violation.

@@ -33,9 +33,9 @@ use crate::terminal::units::wall_time;
 /// Find bugs and flaky tests with the test command that you have
 ///
 /// For example, `seedstorm test -- pytest` starts the services of the Compose file in this directory, if there is one,
-/// and runs pytest in two ways. First, a few seeds delay threads and packets as a busy machine does. Each test that
-/// fails gets the least delay that breaks it. Then each call between the services is broken once, and pairs of requests
-/// race. The application may answer with an error, but not with a false success. Each finding gets a reproducer that
+/// and runs pytest in two ways. Each call between the services is broken once, and pairs of requests race. The
+/// application may answer with an error, but not with a false success. A few seeds delay threads and packets as a busy
+/// machine does. Each test that fails then gets the least delay that breaks it. Each finding gets a reproducer that
 /// fails every time.
 ///
 /// The command ends when the time is up, or when all calls have been tried and neither --for nor --seeds asks for more
@@ -57,8 +57,8 @@ pub(crate) struct Args {
     /// Run only this seed, and break no calls
     #[arg(long, value_name = "SEED", conflicts_with_all = ["seeds", "from", "shard"])]
     seed: Option<u64>,
-    /// Stop after this much real time, without builds. At least one run finishes [default: 5min, unless --seeds or
-    /// --shard is given]
+    /// Stop after this much real time, without builds, even in the first run [default: 5min, unless --seeds or --shard
+    /// is given]
     #[arg(long = "for", value_name = "TIME", value_parser = wall_time, conflicts_with = "shard")]
     time: Option<Duration>,
     /// Stop at the first failing test or violation that is not accepted
@@ -215,6 +215,7 @@ impl Args {
             limit: time.map_or(TimeLimit::None, |time| TimeLimit::Strict(Instant::now() + time)),
             suite: Some(Suite {
                 needs_attempt: self.seed.is_none(),
+                has_stated_limit: self.time.is_some(),
                 must_recheck: self.recheck_every.is_some(),
                 ..suite
             }),

@@ -1,19 +1,18 @@
 //! Divides the real time of a campaign among its stages and its cases.
 //!
 //! Under a strict limit, the search ends early enough to leave time for the determinism check, and for reports and
-//! shrinking if it has found something. Nothing is cancelled before one run has finished, because a campaign needs a
-//! result.
+//! shrinking if it has found something. Nothing is cancelled before one run has finished, unless a suite asks for that.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use seedstorm_kernel::activity::{self, SlowRun, TrialDeadlines};
+use seedstorm_kernel::activity::{self, SlowRun};
 
 use crate::terminal::interrupt;
 use crate::terminal::ticker::Ticker;
 
-const POLL_INTERVAL: Duration = Duration::from_millis(20);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// How long after a strict deadline all work is cancelled.
 pub(crate) const GRACE: Duration = Duration::from_secs(4);
@@ -25,9 +24,6 @@ const RUNS_TO_EXPLAIN: u32 = 3;
 /// The default of `--shrink-time` for protocols whose events take long.
 const SLOW_SHRINK_TIME: Duration = Duration::from_secs(120);
 
-/// The trial run of a suite may always take this long.
-const SHORTEST_TRIAL_RUN: Duration = Duration::from_secs(60);
-
 /// Among how many cases the time for shrinking is divided at most. A smaller share would be of no use to any of them.
 const MOST_SHARES: usize = 3;
 
@@ -38,16 +34,6 @@ pub(crate) enum TimeLimit {
     ForSeeds(Instant),
     /// All work ends within a few seconds after this instant. A stated `--shrink-time` comes on top of it.
     Strict(Instant),
-}
-
-impl TimeLimit {
-    /// The first seed takes as long again as the trial run. If calls follow, both only delay them: Unleash needs a
-    /// minute to reach its first test.
-    pub(super) fn for_trial_run(self, now: Instant) -> Option<TrialDeadlines> {
-        let Self::Strict(deadline) = self else { return None };
-        let after_part = |parts: u32| now + (deadline.saturating_duration_since(now) / parts).max(SHORTEST_TRIAL_RUN);
-        Some(TrialDeadlines { before_recording: after_part(6), otherwise: after_part(3) })
-    }
 }
 
 /// The real time, and the flag of Ctrl-C.
@@ -74,7 +60,11 @@ pub(super) enum Share {
 /// What the stages have reported so far.
 #[derive(Default)]
 struct Demand {
+    /// How long the first seed has taken, and when it began.
     first_run: Option<Duration>,
+    seeds_began: Option<Duration>,
+    /// How long a run is assumed to take until then, if the limit applies already.
+    estimate: Option<Duration>,
     /// Whether the determinism check is off, as it is for a large suite.
     skips_recheck: bool,
     /// Whether the search leaves time to shrink a finding that it may make at its very end.
@@ -95,7 +85,7 @@ struct Demand {
 impl Demand {
     /// All failed runs count as one. An accepted flaky test that has never passed must also run without faults.
     fn reports(&self) -> u32 {
-        self.call_reports + u32::from(self.has_failed_run || !self.has_steady_run)
+        self.call_reports + u32::from(self.has_failed_run || self.first_run.is_some() && !self.has_steady_run)
     }
 }
 
@@ -103,9 +93,7 @@ impl Demand {
 #[derive(Default)]
 struct Ends {
     seeds: Duration,
-    /// The search with broken calls. Only confirmations may go on afterwards.
     calls: Duration,
-    confirmations: Duration,
     all: Duration,
 }
 
@@ -138,12 +126,12 @@ impl Shared {
 
     /// Returns `None` while nothing may be cancelled.
     fn ends(&self, demand: &Demand) -> Option<Ends> {
-        let (total, first_run) = (self.strict_total()?, demand.first_run?);
+        let (total, first_run) = (self.strict_total()?, demand.first_run.or(demand.estimate)?);
         let mut reserved = first_run * RUNS_TO_RECHECK;
         if demand.skips_recheck {
             reserved = reserved.min(GRACE);
         }
-        let mut all = total.max(first_run) + GRACE;
+        let mut all = total.max(demand.first_run.unwrap_or_default()) + GRACE;
         if demand.reports() > 0 {
             reserved += first_run * RUNS_TO_EXPLAIN * demand.reports() + self.shrinking_within;
             all += self.shrinking_beyond;
@@ -153,8 +141,9 @@ impl Shared {
         }
         let seeds = (total + GRACE).saturating_sub(reserved).max(total / 2);
         // Broken calls find more than further seeds do, so they leave at most a fifth of the time to what follows.
-        let calls = seeds.clamp(total / 5 * 4, total);
-        Some(Ends { seeds, calls, confirmations: if demand.has_unconfirmed_violation { total } else { calls }, all })
+        let calls = if demand.has_unconfirmed_violation { total } else { seeds.clamp(total / 5 * 4, total) };
+        let seeds = if demand.first_run.is_some() { seeds } else { total };
+        Some(Ends { seeds, calls, all })
     }
 
     /// Sets the flags whose time has come.
@@ -166,7 +155,7 @@ impl Shared {
             demand.cancelled = activity::slowest().filter(|_| demand.runs_seeds);
             self.ends_seeds.store(true, Ordering::Relaxed);
         }
-        self.ends_calls.fetch_or(elapsed >= ends.confirmations, Ordering::Relaxed);
+        self.ends_calls.fetch_or(elapsed >= ends.calls, Ordering::Relaxed);
         self.ends_all.fetch_or(elapsed >= ends.all, Ordering::Relaxed);
     }
 }
@@ -223,14 +212,17 @@ impl Budget {
         Some(deadline.saturating_duration_since((self.shared.clock.now)()))
     }
 
-    /// The same for the seeds that precede the calls.
-    pub(super) fn time_for_first_seeds(&self) -> Option<Duration> {
-        self.time_for_seeds().map(|time| time / 10)
+    /// Lets the limit cancel the first run too. Until one has finished, a run is assumed to take this long.
+    pub(super) fn limit_first_run(&self, estimate: Duration) {
+        self.update(|demand| demand.estimate = Some(estimate));
     }
 
     /// Runs seeds, which get the flag that cancels them.
     pub(super) fn with_seeds<T>(&self, run: impl FnOnce(&AtomicBool) -> T) -> T {
-        self.update(|demand| demand.runs_seeds = true);
+        self.update(|demand| {
+            demand.runs_seeds = true;
+            demand.seeds_began.get_or_insert(self.shared.elapsed());
+        });
         let result = run(self.flag(&self.shared.ends_seeds));
         self.update(|demand| demand.runs_seeds = false);
         result
@@ -262,7 +254,9 @@ impl Budget {
                 demand.has_steady_run |= demand.steady_runs >= 0;
                 demand.steady_runs += 1;
                 demand.has_failed_run |= has_failed;
-                demand.first_run.get_or_insert(self.shared.elapsed());
+                demand
+                    .first_run
+                    .get_or_insert(self.shared.elapsed().saturating_sub(demand.seeds_began.unwrap_or_default()));
             });
         }
     }
@@ -284,11 +278,6 @@ impl Budget {
     /// Each thread has this many violations with a broken call to explain, and some may still need their confirmation.
     pub(super) fn note_violations(&self, count: u32, has_unconfirmed: bool) {
         self.update(|demand| (demand.call_reports, demand.has_unconfirmed_violation) = (count, has_unconfirmed));
-    }
-
-    /// Whether confirmations that need about this much time must begin. Only they can change the exit code.
-    pub(super) fn is_confirmation_due(&self, needed: Duration) -> bool {
-        self.shared.ends(&self.shared.demand()).is_some_and(|ends| self.shared.elapsed() + needed >= ends.calls)
     }
 
     /// Whether one more run still leaves the time for a report.

@@ -7,16 +7,14 @@ use std::thread;
 use std::time::Duration;
 
 use seedstorm_application::cache;
-use seedstorm_application::large_suite::LargeSuite;
 use seedstorm_campaign::accept::AcceptEntry;
-use seedstorm_campaign::calls::{self, EnumerationOptions, Pause};
+use seedstorm_campaign::calls::{self, Enumerated, EnumerationOptions};
 use seedstorm_campaign::campaign::{
     CampaignOptions, Job, RecheckSample, Results, ScenarioResults, Shard, UnusableFile,
 };
 use seedstorm_kernel::runner::Runner;
 use seedstorm_kernel::scenario::{Scenario, ScenarioError};
 use seedstorm_model::fault::FaultPlan;
-use seedstorm_oracle::results::CallResults;
 
 use super::budget::{Clock, TimeLimit};
 use super::files::Files;
@@ -68,13 +66,8 @@ pub(crate) struct Changes {
 }
 
 /// Breaks each call, as [`calls::enumerate`] does.
-pub(crate) type Enumerate = fn(
-    &dyn Runner,
-    &Scenario,
-    &FaultPlan,
-    &EnumerationOptions<'_>,
-    &mut dyn FnMut(Pause),
-) -> Result<CallResults, ScenarioError>;
+pub(crate) type Enumerate =
+    fn(&dyn Runner, &Scenario, &FaultPlan, &EnumerationOptions<'_>) -> Result<Enumerated, ScenarioError>;
 
 /// What `test` adds to a campaign.
 pub(crate) struct Suite {
@@ -85,8 +78,8 @@ pub(crate) struct Suite {
     pub(crate) needs_attempt: bool,
     /// Whether an option asks for the determinism check, so that a large suite gets it too.
     pub(crate) must_recheck: bool,
-    /// What the trial run has shown if the suite has many tests.
-    pub(crate) large: Option<LargeSuite>,
+    /// Whether the user has stated the time limit, so that it also cancels the first run.
+    pub(crate) has_stated_limit: bool,
     pub(crate) accepted: Vec<AcceptEntry>,
     pub(crate) enumerate: Enumerate,
     /// The directory in which the results of earlier commands are kept.
@@ -150,14 +143,13 @@ impl<'a> Campaign<'a> {
         self.suite.as_ref().map_or(&[], |suite| &suite.accepted)
     }
 
+    /// Whether the result is vacuous if the time runs out before a call is broken.
+    pub(super) fn needs_attempt(&self) -> bool {
+        self.suite.as_ref().is_some_and(|suite| suite.needs_attempt && suite.faults.breaks_calls())
+    }
+
     pub(super) fn has_only_calls(&self) -> bool {
         self.suite.as_ref().is_some_and(|suite| suite.faults == SuiteFaults::Calls)
-    }
-}
-
-impl Campaign<'_> {
-    pub(super) fn large_suite(&self) -> Option<&LargeSuite> {
-        self.suite.as_ref()?.large.as_ref()
     }
 }
 
@@ -168,7 +160,7 @@ impl Suite {
             runs_all_seeds,
             needs_attempt: true,
             must_recheck: false,
-            large: None,
+            has_stated_limit: false,
             accepted,
             enumerate: calls::enumerate,
             cache: cache::directory(),

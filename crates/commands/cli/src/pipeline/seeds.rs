@@ -4,18 +4,20 @@
 use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
 use std::ops::Range;
-use std::sync::{Mutex, PoisonError};
+use std::sync::atomic::AtomicBool;
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
-use seedstorm_application::large_suite::Extent;
+use seedstorm_application::large_suite::{Extent, LargeSuite};
 use seedstorm_base::rng::Seed;
 use seedstorm_campaign::accept::{FLAKY_TEST, lists, lists_test};
-use seedstorm_campaign::calls::Pause;
+use seedstorm_campaign::calls::SeedEnd;
 use seedstorm_campaign::campaign::suite::select_test;
 use seedstorm_campaign::campaign::{
     self, CampaignOptions, CampaignOutcome, CoverageGap, FailingRun, Finding, GuidedSearch, ProgressListener, Recheck,
     RestartExample, RestartWarning, SeedResult, StopReason,
 };
+use seedstorm_kernel::activity;
 use seedstorm_kernel::panics::catch_panic;
 use seedstorm_kernel::scenario::{Reproducer, Scenario};
 use seedstorm_kernel::sim::{Failure, FailureIdentity};
@@ -39,18 +41,27 @@ pub(super) struct Seeds<'a> {
     pipeline: &'a Pipeline<'a>,
     pub(super) guided: Option<GuidedSearch>,
     reported: Mutex<BTreeSet<FailureIdentity>>,
+    /// The outcome of the seeds that have run during the search.
+    first: Mutex<Option<CampaignOutcome>>,
+    /// It is set when the trial run of a suite's seeds has ended, and says whether that suite is large.
+    pub(super) tried: OnceLock<Option<LargeSuite>>,
 }
 
-/// Whether the first seeds leave nothing to search for.
+/// Whether these seeds leave nothing to run.
 fn is_final(outcome: &CampaignOutcome) -> bool {
     matches!(outcome.end, StopReason::FailFast | StopReason::NothingPassed) || outcome.failed.is_some()
+}
+
+/// Whether they leave no call to break.
+fn ends_search(outcome: &CampaignOutcome) -> bool {
+    is_final(outcome) || matches!(CoverageGap::of_suite(&outcome.tally)[..], [CoverageGap::Tests { .. }])
 }
 
 impl<'a> Seeds<'a> {
     pub(super) fn new(campaign: &'a Campaign<'a>, pipeline: &'a Pipeline<'a>) -> Self {
         let first = Seed(campaign.options.seeds.start);
         let guided = campaign.is_guided.then(|| GuidedSearch::of(pipeline.job, first)).flatten();
-        Self { campaign, pipeline, guided, reported: Mutex::default() }
+        Self { campaign, pipeline, guided, reported: Mutex::default(), first: Mutex::default(), tried: OnceLock::new() }
     }
 
     fn first_seeds(&self) -> Range<u64> {
@@ -58,77 +69,110 @@ impl<'a> Seeds<'a> {
         all.start..all.end.min(all.start.saturating_add(FIRST_SEEDS))
     }
 
-    /// Runs some of the first seeds. Those before the calls show whether the tests pass, and leave one thread to record
-    /// the calls meanwhile. The others wait for the most promising faults, unless something is wrong with the suite.
-    ///
-    /// A single machine has no calls, which is known at once. Its seeds share more boots if they all run together.
-    /// If the trial run has seen only the first tests, one seed suffices, because a whole suite may take all the time.
-    pub(super) fn run_first(&self, pause: Pause, so_far: &mut Option<CampaignOutcome>) {
-        let (Pipeline { job, jobs, budget, .. }, all) = (self.pipeline, self.first_seeds());
-        let run = |seeds, jobs| self.run(seeds, budget.time_for_first_seeds(), jobs);
-        let large = self.campaign.large_suite();
-        if large.is_some_and(|suite| matches!(suite.extent, Extent::Begun(_))) {
-            so_far.get_or_insert_with(|| run(all.start..all.end.min(all.start.saturating_add(1)), NonZeroUsize::MIN));
-        } else if let Some(outcome) = so_far.as_mut().filter(|_| pause == Pause::AfterFirstFaults) {
-            let rest = self.next_after(outcome)..all.end;
-            if !rest.is_empty() && budget.time_for_seeds() != Some(Duration::ZERO) {
-                outcome.extend(run(rest, NonZeroUsize::MIN));
-            }
-        } else if job.node_names().0.len() != 1 && large.is_none_or(|suite| suite.has_requests) {
-            let jobs = NonZeroUsize::new(jobs.get() - 1).unwrap_or(*jobs);
-            let end = all.end.min(all.start.saturating_add(jobs.get() as u64));
-            let some = run(all.start..end, jobs);
-            let is_doubtful = !some.tally.findings.is_empty() || !CoverageGap::of_suite(&some.tally).is_empty();
-            let has_time = budget.time_for_seeds() != Some(Duration::ZERO) && !budget.is_interrupted();
+    fn first(&self) -> MutexGuard<'_, Option<CampaignOutcome>> {
+        self.first.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn large_suite(&self) -> Option<&LargeSuite> {
+        self.tried.get()?.as_ref()
+    }
+
+    fn has_time(&self) -> bool {
+        self.pipeline.budget.time_for_seeds() != Some(Duration::ZERO) && !self.pipeline.budget.is_interrupted()
+    }
+
+    /// Runs the next of the first seeds, during the search. A large suite gets only one, because a seed of the whole
+    /// suite may take all the time.
+    pub(super) fn run_next(&self) -> SeedEnd {
+        let (all, earlier) = (self.first_seeds(), self.first().take());
+        let next = self.next_after(earlier.as_ref());
+        let mut outcome = self.run(next..all.end.min(next.saturating_add(1)), NonZeroUsize::MIN);
+        let is_cut_off = outcome.tally.runs == 0;
+        let is_large = self.large_suite().is_some_and(|suite| matches!(suite.extent, Extent::Begun(_)));
+        let is_doubtful = !outcome.tally.findings.is_empty() || !CoverageGap::of_suite(&outcome.tally).is_empty();
+        if let Some(mut earlier) = earlier {
+            earlier.extend(outcome);
+            outcome = earlier;
+        } else if is_doubtful && !is_large && next + 1 < all.end && self.has_time() && !is_final(&outcome) {
             // Only one campaign over all of them can tell that nothing passes.
-            let runs_all = is_doubtful && end < all.end && has_time && !is_final(&some);
-            *so_far = Some(runs_all.then(|| run(all, jobs)).filter(|it| it.tally.runs > 0).unwrap_or(some));
+            let again = self.run(all.clone(), NonZeroUsize::MIN);
+            if again.tally.runs > 0 {
+                outcome = again;
+            }
         }
-    }
-
-    fn next_after(&self, outcome: &CampaignOutcome) -> u64 {
-        outcome.seeds.last().map_or(self.campaign.options.seeds.start, |[_, end]| *end)
-    }
-
-    /// Whether calls are broken after these first seeds.
-    pub(super) fn allow_calls(&self, first: &CampaignOutcome) -> bool {
-        let has_tests = !matches!(CoverageGap::of_suite(&first.tally)[..], [CoverageGap::Tests { .. }]);
-        if first.end == StopReason::NothingPassed {
+        if outcome.end == StopReason::NothingPassed {
             self.pipeline.listener.on(Event::NoTestPassed);
         }
-        has_tests && !is_final(first) && !self.pipeline.budget.is_interrupted()
+        let end = if ends_search(&outcome) {
+            SeedEnd::EndsSearch
+        } else if is_cut_off || is_large || self.next_after(Some(&outcome)) >= all.end {
+            SeedEnd::Enough
+        } else {
+            SeedEnd::More
+        };
+        *self.first() = Some(outcome);
+        end
     }
 
-    /// Runs the seeds that have not run yet. After calls were broken, that takes an option which asks for them.
-    pub(super) fn run_rest(&self, first: Option<CampaignOutcome>, calls: &BrokenCalls) -> CampaignOutcome {
-        let (Campaign { options, suite, .. }, budget) = (self.campaign, &self.pipeline.budget);
-        let run = |seeds| self.run(seeds, budget.time_for_seeds(), options.jobs);
-        let Some(mut outcome) = first else { return run(options.seeds.clone()) };
-        let needs_timing =
-            calls.results.as_ref().is_some_and(|it| it.points.is_empty() || it.gaps.contains(&Gap::InProcess));
-        let runs_all = needs_timing || suite.as_ref().is_some_and(|suite| suite.runs_all_seeds);
-        let seeds = self.next_after(&outcome)..if runs_all { options.seeds.end } else { self.first_seeds().end };
-        if is_final(&outcome) {
-            return outcome;
+    fn next_after(&self, outcome: Option<&CampaignOutcome>) -> u64 {
+        outcome.and_then(|it| it.seeds.last()).map_or(self.campaign.options.seeds.start, |[_, end]| *end)
+    }
+
+    pub(super) fn have_ended_search(&self) -> bool {
+        self.first().as_ref().is_some_and(ends_search)
+    }
+
+    /// Runs the seeds that have not run yet. After calls were broken, more than the first ones take an option that
+    /// asks for them.
+    pub(super) fn run_rest(&self, calls: &BrokenCalls) -> CampaignOutcome {
+        let (Campaign { options, suite, .. }, first) = (self.campaign, self.first().take());
+        let needs_timing = match &calls.results {
+            Some(results) => {
+                results.has_reference && (results.points.is_empty() || results.gaps.contains(&Gap::InProcess))
+            }
+            None => first.is_none(),
+        };
+        if needs_timing && first.is_none() {
+            return self.run(options.seeds.clone(), options.jobs);
         }
-        if budget.is_interrupted() {
-            outcome.end = StopReason::Interrupted;
-        } else if options.fail_fast && calls.has_violation {
-            outcome.end = StopReason::FailFast;
-        } else if !seeds.is_empty() && budget.time_for_seeds() != Some(Duration::ZERO) {
-            outcome.extend(run(seeds));
+        let runs_all = needs_timing || suite.as_ref().is_some_and(|suite| suite.runs_all_seeds);
+        let seeds = self.next_after(first.as_ref())..if runs_all { options.seeds.end } else { self.first_seeds().end };
+        let mut outcome = first.unwrap_or_else(|| self.run(0..0, NonZeroUsize::MIN));
+        let is_stopped = is_final(&outcome) || options.fail_fast && calls.has_violation;
+        if !is_stopped && !seeds.is_empty() && self.has_time() {
+            outcome.extend(self.run(seeds, options.jobs));
         }
         outcome
     }
 
-    fn run(&self, seeds: Range<u64>, time: Option<Duration>, jobs: NonZeroUsize) -> CampaignOutcome {
+    /// Makes the trial run of a suite, unless the search has made the same one.
+    fn complete_scenario(&self, stop: &AtomicBool) {
+        let first = Seed(self.campaign.options.sample.first);
+        if self.campaign.suite.is_some()
+            && self.tried.get().is_none()
+            && let Ok((scenario, _)) = activity::cancellable(Some(stop), || self.pipeline.job.prepare(first))
+        {
+            self.tried.get_or_init(|| LargeSuite::of_scenario(&scenario));
+        }
+    }
+
+    fn run(&self, seeds: Range<u64>, jobs: NonZeroUsize) -> CampaignOutcome {
         let Pipeline { job, budget, listener, .. } = self.pipeline;
         listener.on(Event::Began(Activity::Seeds));
-        let deadline = time.map(|time| Instant::now() + time);
-        let options = CampaignOptions { seeds, deadline, jobs, ..self.campaign.options.clone() };
+        let deadline = budget.time_for_seeds().map(|time| Instant::now() + time);
+        let mut options = CampaignOptions { seeds, deadline, jobs, ..self.campaign.options.clone() };
         // A test harness may be unable to start another process.
         let place = if job.is_expensive() && !test_process::is_test() { Recheck::InSubprocess } else { Recheck::Here };
-        budget.with_seeds(|stop| campaign::run_rechecking((job, self.guided.as_ref()), &options, place, (stop, self)))
+        budget.with_seeds(|stop| {
+            if !options.seeds.is_empty() {
+                self.complete_scenario(stop);
+            }
+            if self.large_suite().is_some() && self.campaign.suite.as_ref().is_some_and(|suite| !suite.must_recheck) {
+                options.sample.one_in = 0;
+                budget.note_no_recheck();
+            }
+            campaign::run_rechecking((job, self.guided.as_ref()), &options, place, (stop, self))
+        })
     }
 
     /// The scenario and the plan of a seed, or of the branch with this number.

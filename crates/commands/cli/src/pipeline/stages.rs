@@ -3,40 +3,47 @@
 use std::cmp::Reverse;
 use std::num::NonZeroUsize;
 use std::sync::atomic::Ordering;
-use std::time::Instant;
+use std::time::Duration;
 
-use seedstorm_application::large_suite::LargeSuite;
 use seedstorm_application::settings::FaultLevel;
 use seedstorm_application::stored::set_fault_level;
-use seedstorm_base::rng::Seed;
-use seedstorm_campaign::campaign::call_summary::{FindingGroup, has_no_point};
+use seedstorm_campaign::accept::lists_test;
+use seedstorm_campaign::campaign::call_summary::{CallCounts, FindingGroup, Incomplete, has_no_point};
 use seedstorm_campaign::campaign::suite::Disturbance;
 use seedstorm_campaign::campaign::{
-    CampaignOutcome, CampaignVerdict, CoverageGap, Finding, Frequencies, GuidedSearch, ScenarioResults,
+    CampaignOutcome, CampaignVerdict, CoverageGap, Finding, Frequencies, GuidedSearch, Job, ScenarioResults,
 };
-use seedstorm_kernel::activity;
 
 use super::broken_calls::{self, BrokenCalls};
 use super::budget::Budget;
-use super::campaign::{Campaign, Ended, SuiteFaults};
+use super::campaign::{Campaign, Ended};
 use super::case::{Case, Pipeline};
 use super::follow_up::unless_cancelled;
 use super::seeds::Seeds;
+use super::trial::{self, Trial};
 use super::{missing_variables, recheck};
 use crate::terminal::error::CliError;
 use crate::terminal::events::{Activity, Event, Listener};
 
-/// Runs all stages. Only a suite has a trial run, first seeds and broken calls.
+/// If the time limit cancels the trial run after this long, and all tests so far have passed, the suite is merely too
+/// long. Before that, the result is vacuous.
+const SHORTEST_PASS: Duration = Duration::from_secs(60);
+
+/// Runs all stages. Only a suite has a trial run and broken calls, whose planner also decides when the first seeds run.
 ///
 /// The search comes first. Reports and shrinking take several runs for each finding, so they wait until it has ended.
 pub(crate) fn run(mut campaign: Campaign<'_>, listener: &dyn Listener) -> Result<Ended, CliError> {
-    let interrupt = campaign.clock.interrupt;
-    let tried = activity::cancellable(Some(interrupt), || trial_run(&mut campaign, listener));
-    if interrupt.load(Ordering::Relaxed) {
-        let results = ScenarioResults::new(&campaign.job, campaign.changes.bug.as_deref());
-        return Ok(Ended { results, errors: Vec::new(), interrupted: true });
+    let trial = trial::run(&mut campaign, listener)?;
+    let interrupted = campaign.clock.interrupt.load(Ordering::Relaxed);
+    if interrupted || trial.is_cancelled {
+        let mut results = ScenarioResults::new(&campaign.job, campaign.changes.bug.as_deref());
+        if !interrupted {
+            let has_passed = trial.tests.failed().count() < trial.tests.len() && trial.took >= SHORTEST_PASS;
+            results.missing.extend((campaign.needs_attempt() && !has_passed).then_some(CoverageGap::AnyAttempt));
+            note_missing_seeds(&mut results, &campaign, &trial);
+        }
+        return Ok(Ended { results, errors: Vec::new(), interrupted });
     }
-    tried?;
 
     let (campaign, mut job) = (&campaign, campaign.job.clone());
     if campaign.has_only_calls() {
@@ -49,19 +56,20 @@ pub(crate) fn run(mut campaign: Campaign<'_>, listener: &dyn Listener) -> Result
     if campaign.keeps_time_to_shrink {
         budget.keep_time_to_shrink();
     }
+    if campaign.suite.as_ref().is_some_and(|suite| suite.has_stated_limit) {
+        budget.limit_first_run(trial.took);
+    }
     let pipeline = Pipeline::with_budget(budget, &job, campaign.options.jobs, campaign.files, listener);
     let seeds = Seeds::new(campaign, &pipeline);
+    let calls = broken_calls::run(campaign, &pipeline, &seeds, &trial);
+    let outcome = seeds.run_rest(&calls);
 
-    let mut first = None;
-    let calls = broken_calls::run(campaign, &pipeline, &mut |pause| {
-        seeds.run_first(pause, &mut first);
-        first.as_ref().is_none_or(|first| seeds.allow_calls(first))
-    });
-    let outcome = seeds.run_rest(first, &calls);
-
-    let mut found = Found::new(campaign, &pipeline, outcome, calls);
+    // The time may have run out before the trial run of the seeds, which must not be made now.
+    let completed = trial.job.as_ref().filter(|_| seeds.tried.get().is_none()).unwrap_or(&job);
+    let mut found = Found::new(campaign, &pipeline, completed, outcome, calls);
+    found.results.extent = seeds.tried.get().and_then(|large| Some(large.as_ref()?.extent.clone()));
     found.results.guided = seeds.guided.as_ref().map(GuidedSearch::results);
-    found.find_gaps();
+    found.find_gaps(&trial);
     found.save(&seeds);
     if !pipeline.budget.is_interrupted() {
         found.explain_calls();
@@ -72,26 +80,16 @@ pub(crate) fn run(mut campaign: Campaign<'_>, listener: &dyn Listener) -> Result
     Ok(found.into_ended())
 }
 
-/// Runs a suite once without faults, which completes its scenario.
-fn trial_run(campaign: &mut Campaign<'_>, listener: &dyn Listener) -> Result<(), CliError> {
-    let Campaign { job, options, suite, limit, shard, .. } = campaign;
-    let Some(suite) = suite else { return Ok(()) };
-    listener.on(Event::Began(Activity::TrialRun));
-    // Other shards, and the process that checks determinism, must run the same tests.
-    let hurry_at = limit.for_trial_run(Instant::now()).filter(|_| shard.is_none() && !suite.must_recheck);
-    let (scenario, _) = activity::hurrying(hurry_at, || job.prepare(Seed(options.sample.first)))?;
-    listener.on(Event::TrialRunEnded { stated: &job.document, completed: &scenario });
-    suite.large = LargeSuite::of_scenario(&scenario);
-    if suite.large.is_some() && !suite.must_recheck {
-        options.sample.one_in = 0;
+/// Says that the time limit has ended a suite before its first seed. The tests that have failed until then have no
+/// finding, and must not pass either.
+fn note_missing_seeds(results: &mut ScenarioResults, campaign: &Campaign<'_>, trial: &Trial<'_>) {
+    results.tally.suite.get_or_insert_default();
+    results.incomplete.get_or_insert(Incomplete { runs: 0, planned_runs: Some(0), seconds_left: None });
+    let failed = trial.tests.failed().map(|(_, name)| name).filter(|name| !lists_test(campaign.accepted(), name));
+    let tests: Vec<String> = failed.map(str::to_owned).collect();
+    if !tests.is_empty() {
+        results.missing.insert(0, CoverageGap::Unexamined { tests });
     }
-    if let SuiteFaults::Preset(level) = &suite.faults
-        && scenario.faults.kinds().next().is_none()
-    {
-        listener.on(Event::NoServiceToStrike { level });
-        set_fault_level(&mut job.document, FaultLevel::Timing);
-    }
-    Ok(())
 }
 
 /// What the search has found.
@@ -109,10 +107,11 @@ impl<'a> Found<'a> {
     fn new(
         campaign: &'a Campaign<'a>,
         pipeline: &'a Pipeline<'a>,
+        job: &Job<'_>,
         outcome: CampaignOutcome,
         mut calls: BrokenCalls,
     ) -> Self {
-        let (job, changes) = (pipeline.job, &campaign.changes);
+        let changes = &campaign.changes;
         let mut results = ScenarioResults {
             must_find_bug: changes.must_find_bug,
             set: changes.set.clone(),
@@ -129,7 +128,6 @@ impl<'a> Found<'a> {
             calls: calls.results,
             incomplete: calls.incomplete,
             joint_coverage: calls.joint_coverage,
-            extent: campaign.large_suite().map(|suite| suite.extent.clone()),
             ..ScenarioResults::new(job, changes.bug.as_deref())
         };
         results.add_accepted(campaign.accepted().to_vec());
@@ -149,11 +147,12 @@ impl<'a> Found<'a> {
     }
 
     /// Finds what the runs did not test.
-    fn find_gaps(&mut self) {
+    fn find_gaps(&mut self, trial: &Trial<'_>) {
         let Self { campaign, pipeline, results, errors, .. } = self;
         let job = pipeline.job;
+        let lacks_seeds = campaign.suite.is_some() && results.tally.runs == 0;
         // What is missing in one shard may be present in another.
-        if campaign.shard.is_none() && !pipeline.budget.is_interrupted() {
+        if campaign.shard.is_none() && !pipeline.budget.is_interrupted() && !lacks_seeds {
             // Runs that become what is usual, or that have other settings, are not compared with earlier ones.
             let is_compared = !campaign.saves_frequencies && campaign.changes.set.is_empty();
             let usual = if is_compared { Frequencies::load(&job.document) } else { Ok(None) };
@@ -163,9 +162,14 @@ impl<'a> Found<'a> {
         if campaign.has_only_calls() && results.calls.as_ref().is_some_and(has_no_point) {
             results.missing.push(CoverageGap::AnyCall);
         }
-        let needs_attempt = campaign.suite.as_ref().is_some_and(|suite| suite.needs_attempt);
-        if needs_attempt && results.incomplete.is_some_and(|incomplete| incomplete.runs == 0) {
+        let has_attempt = results.calls.as_ref().is_some_and(|calls| CallCounts::of(calls).attempts > 0);
+        if campaign.needs_attempt() && results.incomplete.is_some() && !has_attempt {
             results.missing.push(CoverageGap::AnyAttempt);
+        }
+        if lacks_seeds && pipeline.budget.time_for_seeds() == Some(Duration::ZERO) {
+            note_missing_seeds(results, campaign, trial);
+        } else if lacks_seeds && results.calls.is_some() {
+            results.tally.suite.get_or_insert_default();
         }
     }
 

@@ -4,14 +4,14 @@ use std::path::Path;
 
 use seedstorm_application::roles;
 use seedstorm_base::digits::plural;
-use seedstorm_campaign::calls::{Progress, Workload};
+use seedstorm_campaign::calls::{self, Certainty, Dismissal, Progress};
 use seedstorm_campaign::campaign::call_summary::FindingGroup;
 use seedstorm_campaign::campaign::{Artifacts, Finding, ScenarioResults};
 use seedstorm_campaign::shrink::ShrinkListener;
 use seedstorm_kernel::activity::SlowRun;
 use seedstorm_kernel::scenario::{Document, Scenario};
 use seedstorm_oracle::label::Label;
-use seedstorm_oracle::results::{CallFinding, CallResults};
+use seedstorm_oracle::results::CallResults;
 
 use super::heartbeat;
 use super::shell::{command, quote};
@@ -53,24 +53,13 @@ pub(crate) enum Event<'a> {
         finding: &'a Finding,
         kept: Option<&'a Artifacts>,
     },
-    CallsRecorded {
-        workload: Workload,
-        /// Whether the time limit is likely to be enough for it.
-        has_time: bool,
-    },
+    /// The planner has something to tell.
+    Search(&'a calls::Event),
     NoTestPassed,
     NoCallToBreak(&'a CallResults),
     CallsBroken(Progress),
-    /// Only this many runs of the last pass are left.
-    LastPassBegan(u64),
     /// The results of earlier commands cannot be read or saved, for this reason.
     NoHistory(&'a str),
-    CallFailed {
-        finding: &'a CallFinding,
-        is_confirmed: bool,
-    },
-    /// The further runs do not confirm this violation.
-    CallDismissed(&'a CallFinding),
     /// The findings are saved, but not yet explained or shrunk.
     SearchEnded(&'a ScenarioResults),
     /// The reproducer of a warning cannot be written, for this reason.
@@ -107,7 +96,7 @@ impl Event<'_> {
                     "--faults {level} finds no service that it can inject faults into, so the level is timing"
                 )]
             }
-            Self::CallsRecorded { workload, has_time } => vec![workload_text(workload, has_time)],
+            Self::Search(calls::Event::Recorded(workload)) => vec![workload_text(*workload)],
             Self::NoHistory(why) => vec![why.to_owned()],
             Self::NotSaved(why) => vec![format!("no reproducer was written: {why}")],
             Self::NoTestPassed => vec!["no call is broken, because no test is known to pass".to_owned()],
@@ -120,19 +109,7 @@ impl Event<'_> {
     pub(super) fn lines(self) -> Vec<String> {
         match self {
             Self::RunFailed { file, finding, kept } => vec![failed_run(file, finding, kept)],
-            Self::CallFailed { finding, is_confirmed } => {
-                let word = if is_confirmed { "found" } else { "found (unconfirmed)" };
-                let mut line = format!("{word}: {}", clipped(&FindingGroup(vec![finding]).headline(), 300));
-                line.extend(finding.reproducer.iter().map(|path| format!("; the reproducer so far is {path}")));
-                vec![line]
-            }
-            Self::LastPassBegan(runs) => {
-                let runs = plural(runs, "more thorough run");
-                vec![format!("progress: the search is complete; while time remains, a last pass makes {runs}")]
-            }
-            Self::CallDismissed(finding) => {
-                vec![format!("dismissed: {}: the further runs do not confirm it", FindingGroup(vec![finding]).title())]
-            }
+            Self::Search(event) => Vec::from_iter(line_of_search(event)),
             Self::ShrunkWithNote { path, note } => vec![format!("{}: {note}", path.display())],
             Self::NoTimeToShrink { first, count } => {
                 let remedy = format!("raise --shrink-time, or run {} {}", command("shrink"), quote(first));
@@ -152,6 +129,37 @@ impl Event<'_> {
             _ => Vec::new(),
         }
     }
+}
+
+fn line_of_search(event: &calls::Event) -> Option<String> {
+    Some(match event {
+        calls::Event::Found(finding, _) | calls::Event::Dismissed(finding, _) if finding.rule.is_noisy() => {
+            return None;
+        }
+        calls::Event::Recorded(_) => return None,
+        calls::Event::Found(finding, certainty) => {
+            let word = match certainty {
+                Certainty::Suspected => "found (unconfirmed)",
+                Certainty::Established if finding.rule.is_warning() => "warning",
+                Certainty::Established => "found",
+            };
+            let mut line = format!("{word}: {}", clipped(&FindingGroup(vec![finding]).headline(), 300));
+            line.extend(finding.reproducer.iter().map(|path| format!("; the reproducer so far is {path}")));
+            line
+        }
+        calls::Event::Dismissed(finding, why) => {
+            let why = match why {
+                Dismissal::Control => "a run without the fault fails too",
+                Dismissal::Confirmation => "a further run with the same fault does not show it",
+                Dismissal::LaterTests => "later tests show the same without any fault",
+            };
+            format!("dismissed: {}: {why}", FindingGroup(vec![finding]).title())
+        }
+        calls::Event::LastPassBegan(runs) => {
+            let runs = plural(*runs, "more thorough run");
+            format!("progress: the search is complete; while time remains, a last pass makes {runs}")
+        }
+    })
 }
 
 /// The line about a finding's first run. The report that follows has the details.

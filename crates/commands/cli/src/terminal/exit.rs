@@ -86,7 +86,7 @@ impl From<CampaignVerdict> for Exit {
             CampaignVerdict::Liveness => Self::Liveness,
             CampaignVerdict::Vacuous => Self::Vacuous,
             CampaignVerdict::Endless => Self::Unknown,
-            CampaignVerdict::Holds => Self::Holds,
+            CampaignVerdict::Incomplete | CampaignVerdict::Holds => Self::Holds,
         }
     }
 }

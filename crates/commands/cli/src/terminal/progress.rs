@@ -190,6 +190,10 @@ impl Listener for Progress {
             Event::Began(activity) => self.begin(activity),
             Event::RunFinished { has_failed } => ProgressListener::run_finished(self, has_failed),
             Event::SeedsSkipped(runs) => self.bar.inc(runs),
+            Event::CallsBroken(calls::Progress { is_recording: true, made, .. }) => {
+                self.bar.set_style(style("{spinner} {msg}"));
+                self.bar.set_message(format!("recording the tests; {} with a broken call", plural(made, "run")));
+            }
             Event::CallsBroken(calls::Progress { left: 0, pairs_left: left @ 1.., .. }) => {
                 self.bar.set_style(style("{spinner} {msg}"));
                 self.bar.set_message(format!("racing requests: {} left", plural(left, "pair")));

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::Span;
 use seedstorm_model::fault::FaultEntry;
-use seedstorm_proxy::SeenCall;
+use seedstorm_proxy::{CallId, SeenCall};
 use seedstorm_wire::CallKind;
 
 use super::order::Pass;
@@ -33,6 +33,10 @@ pub(super) struct Race {
     scripts: Vec<Script>,
     /// The calls at which the first request is held, with their numbers.
     holds: Vec<(SeenCall, u32)>,
+    /// A hash of the second request.
+    pub(super) partner: u64,
+    /// The requests whose tables are compared. The first is the one that is held.
+    requests: Vec<CallId>,
 }
 
 /// The requests with which the test of a step then reads from the same server.
@@ -79,6 +83,8 @@ fn races(reference: &Reference, of_step: &[Pair<'_>]) -> Vec<Race> {
         Race {
             scripts: readings.iter().map(|reading| Script { reading: reading.clone(), ..script.clone() }).collect(),
             holds: pair.holds.iter().map(|call| located(&call.seen)).collect(),
+            partner: content_hash(&(pair.second.request.id.0, pair.other.as_ref().map(|it| (&it.line, &it.body)))),
+            requests: steps.iter().map(|step| step.request.id).collect(),
         }
     };
     of_step.iter().map(race).collect()
@@ -113,6 +119,24 @@ impl Attempt {
     #[must_use]
     pub fn scripts(&self) -> &[Script] {
         self.race.as_ref().map_or(&[], |race| &race.scripts)
+    }
+
+    /// The same attempt in a longer recording, whose later tests may show that some rows change for other reasons.
+    /// Returns `None` for a pair that then has nothing left to compare.
+    #[must_use]
+    pub fn renewed(&self, reference: &Reference) -> Option<Self> {
+        let Some(race) = &self.race else { return Some(self.clone()) };
+        let step_of = |id: &CallId| reference.record.steps.iter().find(|step| step.request.id == *id);
+        let of_rows = rows(reference, &race.requests.iter().map(step_of).collect::<Option<Vec<_>>>()?, false);
+        let has_rows = race.scripts.iter().any(|script| matches!(script.reading, Reading::Rows { .. }));
+        if has_rows && of_rows.is_none() {
+            return None;
+        }
+        let mut race = Race::clone(race);
+        for script in race.scripts.iter_mut().filter(|script| matches!(script.reading, Reading::Rows { .. })) {
+            script.reading = of_rows.clone().unwrap_or_default();
+        }
+        Some(Self { race: Some(Arc::new(race)), ..self.clone() })
     }
 
     /// The faults that hold the first request of its pair, each for one run.

@@ -7,7 +7,7 @@ use seedstorm_wire::Answer;
 use super::{Command, Phase, Stepper};
 use crate::comparison::Comparison;
 use crate::experiment::{Course, Experiment, FULL_FREEZE, LARGE_SUITE, Procedure, REPEATED_OUTAGES};
-use crate::record::{QUIET, Record, Step, TestRun};
+use crate::record::{QUIET, Step, TestRun};
 use crate::reference::is_sql;
 use crate::results::Injection;
 
@@ -19,7 +19,7 @@ const CATCH_UP: Span = Span::secs(3);
 const FAILED_REPETITIONS: u32 = 3;
 /// How often a screening run looks whether its freeze can end.
 const LOOK_EVERY: Span = Span::secs(20);
-/// How many later tests a screening run waits for at most, unless it runs to the end.
+/// How many later tests a screening run of the last pass waits for at most, unless it runs to the end.
 const LATER_TESTS: usize = 20;
 /// How many later requests of one long test a screening run waits for, if the application has not hidden the fault.
 const LATER_STEPS: usize = 100;
@@ -119,21 +119,6 @@ impl Stepper {
             (record.tests, record.errors, record.exits) = Default::default();
             self.stage = Stage::Before;
         }
-    }
-
-    /// Whether this is the reference run, and the command has not ended yet.
-    #[must_use]
-    pub fn is_recording_tests(&self) -> bool {
-        self.stage == Stage::Reference && self.suite.round == 0
-    }
-
-    /// The record of the reference run without the step that has just begun. The idle period before the first step
-    /// stands in for the one after the last.
-    #[must_use]
-    pub fn record_so_far(&self, proxy: &Proxy) -> Record {
-        let mut record = Record { idle: self.start_up.clone(), routes: proxy.routes().clone(), ..self.record.clone() };
-        record.steps.pop_if(|_| !self.is_about_to_admit);
-        record
     }
 
     pub(super) fn on_strike(&mut self, seen: SeenCall, idle_resets: u32, proxy: &mut Proxy) {
@@ -343,9 +328,8 @@ impl Stepper {
                         .steps
                         .get(LATER_STEPS)
                         .is_some_and(|it| it.tests.len() == 1 && it.tests == run.step.tests);
-                let is_decided = *is_brief && (is_harmless || run.claims_success() && run.failed_tests() > 0);
                 !run.experiment.may_rerun()
-                    && (have_ended && (is_decided || is_harmless && later > 0 || is_at_limit || has_later_failure())
+                    && (have_ended && (*is_brief || is_harmless && later > 0 || is_at_limit || has_later_failure())
                         || has_no_results && is_harmless && self.record.steps.len() > LATER_TESTS
                         || is_long_test && is_harmless)
             }

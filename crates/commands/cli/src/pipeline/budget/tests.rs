@@ -44,14 +44,11 @@ fn without_a_determinism_check_slow_runs_use_all_of_the_time() {
 }
 
 #[test]
-fn a_trial_run_gets_less_time_if_calls_follow_but_at_least_a_minute() {
-    let now = Instant::now();
-    let seconds = |limit| {
-        let deadlines = TimeLimit::Strict(now + Duration::from_secs(limit)).for_trial_run(now).unwrap();
-        [deadlines.before_recording, deadlines.otherwise].map(|at| (at - now).as_secs())
-    };
-    assert_eq!([30, 300, 1200].map(seconds), [[60, 60], [60, 100], [200, 400]]);
-    assert_eq!(TimeLimit::ForSeeds(now).for_trial_run(now), None);
+fn a_first_run_that_the_limit_may_cancel_gets_all_of_the_time() {
+    let clock = FakeClock::new();
+    let budget = Budget::start(clock.clock(), clock.limit(100), None, true);
+    budget.limit_first_run(Duration::from_secs(70));
+    assert_eq!(ends((clock, budget)), [100, 80, 104]);
 }
 
 #[test]
@@ -70,11 +67,9 @@ fn nothing_is_cancelled_before_one_run_has_finished() {
 }
 
 #[test]
-fn a_confirmation_begins_in_time_and_may_use_what_reports_would_get() {
+fn a_confirmation_may_use_what_reports_would_get() {
     let (clock, budget) = budget(300, None, 5);
     budget.note_violations(1, true);
-    clock.pass(195);
-    assert_eq!([39, 40].map(|needed| budget.is_confirmation_due(Duration::from_secs(needed))), [false, true]);
     assert_eq!(ends((clock, budget))[1], 300);
 }
 

@@ -1,20 +1,19 @@
 use std::sync::Mutex;
-use std::time::Duration;
 
+use seedstorm_base::rng::Seed;
 use seedstorm_campaign::accept::{AcceptEntry, AcceptState};
-use seedstorm_campaign::calls::{EnumerationOptions, Pause, Progress, Workload};
-use seedstorm_campaign::campaign::Job;
+use seedstorm_campaign::calls::{self, Certainty, Enumerated, EnumerationOptions, Progress, SeedEnd, Workload};
 use seedstorm_campaign::shipped;
 use seedstorm_campaign::shrink::ShrinkListener;
 use seedstorm_kernel::runner::{RunOptions, Runner};
 use seedstorm_kernel::scenario::{Scenario, ScenarioError};
 use seedstorm_model::fault::FaultPlan;
-use seedstorm_oracle::results::{AttemptEnd, CallResults, PointResult};
+use seedstorm_oracle::results::{AttemptEnd, CallFinding};
 use serde_json::json;
 use tempfile::TempDir;
 
 use super::*;
-use crate::pipeline::campaign::{Enumerate, Suite, UNLIMITED};
+use crate::pipeline::campaign::{Enumerate, Suite, SuiteFaults, UNLIMITED};
 use crate::pipeline::fake::FakeSuite;
 use crate::pipeline::files::Files;
 use crate::pipeline::reproducer_file::reproducer_of;
@@ -27,61 +26,56 @@ const COMPOSE: &str = "services:
   test: {command: 'true', depends_on: [worker]}";
 const ATTEMPTS: u64 = 40;
 
-/// Records for `RECORDING` runs, and then makes attempts of one run each. The second suspects a violation, whose
-/// confirmation takes `CONFIRMATION` runs. If that is 0, there is no violation.
+/// Records for `RECORDING` runs, runs the first seeds, and then makes attempts of one run each. The second suspects a
+/// violation, whose confirmation takes `CONFIRMATION` runs. If that is 0, there is no violation.
 fn enumerate<const RECORDING: u64, const CONFIRMATION: u64>(
     runner: &dyn Runner,
     scenario: &Scenario,
     plan: &FaultPlan,
     &EnumerationOptions { stop, observer, .. }: &EnumerationOptions<'_>,
-    meanwhile: &mut dyn FnMut(Pause),
-) -> Result<CallResults, ScenarioError> {
-    let runs = |count, [done, all]: [u64; 2]| {
+) -> Result<Enumerated, ScenarioError> {
+    let runs = |count, progress| {
         (0..count).all(|_| {
-            observer.progressed(Progress { made: done, planned: all, left: all - done, ..Progress::default() });
-            !runner
-                .run(scenario, plan.clone(), RunOptions { stop: Some(stop), ..Default::default() })
-                .unwrap()
-                .interrupted
+            observer.progressed(progress);
+            let options = RunOptions { stop: Some(stop), ..Default::default() };
+            !runner.run(scenario, plan.clone(), options).unwrap().interrupted
         })
     };
-    meanwhile(Pause::BeforeCalls);
-    if !runs(RECORDING, [0, 0]) {
-        return Ok(CallResults::default());
+    let mut done = Enumerated::default();
+    if !runs(RECORDING, done.progress) {
+        return Ok(done);
     }
-    observer.recorded(Workload { tests: 1, calls: 1, runs: ATTEMPTS, time: Duration::from_secs(ATTEMPTS) });
+    observer.on(&calls::Event::Recorded(Workload { tests: 1, calls: 1, runs: ATTEMPTS }));
     let point = json!({"route": "PUT /a", "status": "", "caller": "", "callee": "", "call": "", "is_empty": false,
-        "attempts": [{"fault": "outage", "end": "recovered", "excused": 0}]});
-    let points: Vec<PointResult> = vec![serde_json::from_value(point).unwrap()];
-    let mut results = CallResults { has_reference: true, points, ..CallResults::default() };
-    let finding = json!({"rule": "lost_work", "route": "PUT /a", "variant": "", "rank": 1, "summary": "lost",
-        "details": [], "is_lasting": false});
-    let finding = || serde_json::from_value(finding.clone()).unwrap();
+        "attempts": [{"fault": "outage", "end": "not_tried", "excused": 0}]});
+    (done.results.has_reference, done.results.points) = (true, vec![serde_json::from_value(point).unwrap()]);
+    done.progress = Progress { planned: ATTEMPTS, left: ATTEMPTS, ..done.progress };
+    if std::iter::repeat_with(|| observer.run_seed()).find(|&end| end != SeedEnd::More) == Some(SeedEnd::EndsSearch) {
+        return Ok(done);
+    }
     let outcome = runner.run(scenario, plan.clone(), RunOptions::default())?.outcome;
     let reproducer = reproducer_of(runner, Seed(0), (scenario, plan), (None, outcome.digest, outcome.events));
-    let all = ATTEMPTS + CONFIRMATION.min(1);
-    results.points[0].attempts[0].end = AttemptEnd::NotTried;
-    for done in 0..all {
-        let is_due = || done == ATTEMPTS || observer.is_confirmation_due(Duration::from_secs(CONFIRMATION));
-        let confirms = !results.unconfirmed.is_empty() && is_due();
-        if !runs(if confirms { CONFIRMATION } else { 1 }, [done, all]) {
-            return Ok(results);
-        }
-        let mut finding = finding();
-        if confirms {
-            observer.found(&mut finding, &reproducer);
-            results.add_finding(finding);
-        } else if done == 1 && CONFIRMATION > 0 {
-            observer.suspected(&mut finding, &reproducer);
-            results.unconfirmed.push(finding);
-        }
-        if done == 1 {
-            meanwhile(Pause::AfterFirstFaults);
+    let found = |certainty| {
+        let finding = json!({"rule": "lost_work", "route": "PUT /a", "variant": "", "rank": 1, "summary": "lost",
+            "details": [], "is_lasting": false});
+        let mut finding: CallFinding = serde_json::from_value(finding).unwrap();
+        observer.save(&mut finding, &reproducer, certainty);
+        observer.on(&calls::Event::Found(finding.clone(), certainty));
+        finding
+    };
+    while done.progress.left > 0 && runs(1, done.progress) {
+        (done.progress.made, done.progress.left) = (done.progress.made + 1, done.progress.left - 1);
+        done.time_of_attempts += Duration::from_secs(1);
+        done.results.points[0].attempts[0].end = AttemptEnd::Recovered;
+        if done.progress.made == 2 && CONFIRMATION > 0 {
+            done.results.unconfirmed.push(found(Certainty::Suspected));
+            if runs(CONFIRMATION, Progress { suspected: 1, ..done.progress }) {
+                done.results.add_finding(found(Certainty::Established));
+                done.progress.confirmed = 1;
+            }
         }
     }
-    observer.progressed(Progress { made: all, planned: all, left: 0, ..Progress::default() });
-    results.points[0].attempts[0].end = AttemptEnd::Recovered;
-    Ok(results)
+    Ok(done)
 }
 
 /// Notes the first word of what each event stands for, and interrupts the campaign at one of them.
@@ -97,8 +91,9 @@ impl Listener for Log<'_> {
     fn on(&self, event: Event<'_>) {
         let stage = match event {
             Event::Began(activity) => format!("{activity:?}").split(' ').next().unwrap().to_owned(),
-            Event::CallsRecorded { .. } => "recorded".to_owned(),
-            Event::CallFailed { is_confirmed, .. } => if is_confirmed { "confirmed" } else { "suspected" }.to_owned(),
+            Event::Search(calls::Event::Recorded(_)) => "recorded".to_owned(),
+            Event::Search(calls::Event::Found(_, Certainty::Suspected)) => "suspected".to_owned(),
+            Event::Search(calls::Event::Found(..)) => "confirmed".to_owned(),
             Event::SearchEnded(_) => "searched".to_owned(),
             _ => return,
         };
@@ -149,6 +144,7 @@ impl Setup {
             suite: Some(Suite {
                 enumerate: self.enumerate,
                 cache: None,
+                has_stated_limit: true,
                 ..Suite::new(SuiteFaults::SeedsAndCalls, false, Vec::from_iter(self.accepted.map(entry)))
             }),
             ..Campaign::new(&Job { runner: &suite, document }, 0..UNLIMITED, &files)
@@ -174,12 +170,10 @@ impl Ran {
 }
 
 #[test]
-fn the_search_precedes_confirmations_reports_and_shrinking() {
+fn the_search_precedes_reports_and_shrinking() {
     let ran = VIOLATING.run();
-    assert_eq!(
-        ran.stages,
-        "TrialRun Seeds Recording recorded suspected Seeds Recording confirmed searched Rechecking Shrinking"
-    );
+    assert!(ran.stages.starts_with("TrialRun Recording recorded Seeds"), "{}", ran.stages);
+    assert!(ran.stages.ends_with("searched Rechecking Shrinking"), "{}", ran.stages);
     ran.assert(CampaignVerdict::Safety, "FAILS: 1 violation with a broken call");
     assert_eq!((ran.ended.results.tally.runs, ran.ended.results.incomplete), (4, None));
     assert!(matches!(&ran.files[..], [file] if !file.contains("unconfirmed")), "{:?}", ran.files);
@@ -190,15 +184,15 @@ fn only_a_search_that_has_ended_holds() {
     PASSING.run().assert(CampaignVerdict::Holds, "HOLDS: no failure in 4 seeds");
     let ran = Setup { seconds: 26, ..PASSING }.run();
     let last = "INCOMPLETE: no failure in 4 seeds, but the time ran out after 20 of 40 runs with a broken call; the \
-        rest would take about 25 seconds";
-    ran.assert(CampaignVerdict::Holds, last);
+        rest would take about 20 seconds";
+    ran.assert(CampaignVerdict::Incomplete, last);
     assert!(ran.report.trim_end().lines().last().unwrap().starts_with(last) && ran.seconds <= 26);
 }
 
 #[test]
 fn it_is_vacuous_if_the_time_runs_out_before_a_call_is_broken() {
     let ran = Setup { enumerate: enumerate::<999, 0>, ..PASSING }.run();
-    ran.assert(CampaignVerdict::Vacuous, "VACUOUS: no failure in 1 seed, but the time ran out before a call");
+    ran.assert(CampaignVerdict::Vacuous, "VACUOUS: no violation so far, but the time ran out before a call");
     assert!(!ran.report.contains("--shard") && ran.seconds <= 300, "{}", ran.report);
 }
 
@@ -212,7 +206,7 @@ fn a_violation_is_confirmed_before_the_time_runs_out() {
 #[test]
 fn a_violation_that_is_not_confirmed_in_time_leaves_the_exit_code() {
     let ran = Setup { enumerate: enumerate::<1, 999>, ..PASSING }.run();
-    ran.assert(CampaignVerdict::Holds, "--shard; 1 unconfirmed violation");
+    ran.assert(CampaignVerdict::Incomplete, "--shard; 1 unconfirmed violation");
     assert!(matches!(&ran.files[..], [file] if ran.report.contains(file)), "{:?}", ran.files);
 }
 
@@ -238,7 +232,7 @@ fn an_interrupt_at_any_stage_gives_results() {
 fn a_suite_in_which_nothing_passes_ends_within_ten_runs() {
     let ran = Setup { fails: |_| true, ..PASSING }.run();
     ran.assert(CampaignVerdict::Safety, "FAILS: 1 always failing test, in 4 of 4 seeds");
-    assert!(ran.seconds <= 10 && !ran.stages.contains("recorded"), "{} {}", ran.seconds, ran.stages);
+    assert!(ran.seconds <= 10 && ran.ended.results.calls.is_none(), "{} {}", ran.seconds, ran.stages);
 }
 
 #[test]

@@ -16,6 +16,12 @@ pub(super) fn violations(scenario: &ScenarioResults) -> Vec<FindingGroup<'_>> {
     FindingGroup::of_violations(&scenario.new_call_findings())
 }
 
+pub(super) fn unconfirmed(scenario: &ScenarioResults) -> Vec<FindingGroup<'_>> {
+    let mut findings = scenario.unconfirmed_call_findings();
+    findings.sort_by_key(|finding| finding.identity());
+    FindingGroup::of_violations(&findings)
+}
+
 pub(super) fn warnings(scenario: &ScenarioResults) -> Vec<FindingGroup<'_>> {
     FindingGroup::of_warnings(&scenario.new_call_findings())
 }
@@ -39,7 +45,7 @@ pub(super) fn accepted(scenario: &ScenarioResults) -> Vec<&str> {
 /// What follows a verdict if there are findings that do not change it.
 pub(super) fn other_findings(scenario: &ScenarioResults) -> String {
     let part = |n: usize, what| if n == 0 { String::new() } else { format!("; {}", plural(n as u64, what)) };
-    part(scenario.unconfirmed_call_findings().len(), "unconfirmed violation")
+    part(unconfirmed(scenario).len(), "unconfirmed violation")
         + &part(warnings(scenario).len(), "warning")
         + &part(accepted(scenario).len(), "accepted finding")
 }
@@ -53,11 +59,10 @@ fn about(seconds: u64) -> String {
     format!("about {}", plural((seconds.saturating_add(length / 2) / length).max(1), unit))
 }
 
-/// What there is to test, and whether the time is enough for that.
-pub(crate) fn workload_text(Workload { tests, calls, runs, time }: Workload, has_time: bool) -> String {
+/// What there is to test.
+pub(crate) fn workload_text(Workload { tests, calls, runs }: Workload) -> String {
     let tests = if tests == 0 { String::new() } else { format!("{}; ", plural(tests, "test")) };
-    let advice = if has_time { "" } else { "; allow more time with --for to try all" };
-    format!("{tests}{} to break in {}, {}{advice}", plural(calls, "call"), plural(runs, "run"), about(time.as_secs()))
+    format!("{tests}{} to break in {}", plural(calls, "call"), plural(runs, "run"))
 }
 
 /// Why there is no call to break.
@@ -70,13 +75,6 @@ pub(crate) fn why_no_point(calls: &CallResults) -> &'static str {
     }
 }
 
-/// Whether the time limit or an interrupt has left calls untried. The other shards try those that one leaves.
-pub(super) fn is_unfinished(scenario: &ScenarioResults) -> bool {
-    let has_rest = |calls: &CallResults| !calls.has_reference || CallCounts::of(calls).remaining > 0;
-    let calls = scenario.calls.as_ref().filter(|calls| scenario.call_shards.is_none() && !has_no_point(calls));
-    scenario.is_incomplete() || calls.is_some_and(has_rest)
-}
-
 /// How far the calls had been tried when the time ran out, and what it takes to try the rest.
 pub(super) fn incomplete_text(scenario: &ScenarioResults) -> Option<String> {
     if let Some(Extent::OutOfTime(last)) = &scenario.extent {
@@ -85,8 +83,13 @@ pub(super) fn incomplete_text(scenario: &ScenarioResults) -> Option<String> {
     let incomplete = scenario.incomplete?;
     let Some(planned) = incomplete.planned_runs else {
         // Each shard would have to record them.
-        return Some("the time ran out while the calls were being recorded; allow more with --for".to_owned());
+        return Some("the time ran out before all tests had run; allow more with --for".to_owned());
     };
+    if planned == 0 && scenario.tally.runs == 0 {
+        return Some(
+            "the time ran out before a seed had ended, so timing was not tested; allow more with --for".to_owned(),
+        );
+    }
     let left = incomplete.seconds_left.map(|left| format!("; the rest would take {}", about(left))).unwrap_or_default();
     let runs = format!("{} of {}", count(incomplete.runs), plural(planned, "run"));
     let checks = if incomplete.runs == planned { ", before all were checked" } else { "" };
@@ -107,11 +110,25 @@ fn joint_text(JointCoverage { earlier_commands, changed_routes, runs, planned_ru
 
 /// The lines of a report that say how many calls were broken.
 pub(super) fn coverage(scenario: &ScenarioResults) -> Vec<String> {
-    own_coverage(scenario)
+    coverage_of_routes(scenario)
         .into_iter()
+        .chain(own_coverage(scenario))
         .chain(coverage_of_pairs(scenario))
         .chain(scenario.joint_coverage.map(joint_text))
         .collect()
+}
+
+/// Names that the tests invent multiply the points, so routes and tests say more.
+fn coverage_of_routes(scenario: &ScenarioResults) -> Option<String> {
+    let calls = scenario.calls.as_ref()?;
+    let CallCounts { write_routes, tried_routes, .. } = Some(CallCounts::of(calls)).filter(|it| it.write_routes > 0)?;
+    let routes = format!("{} of {}", count(tried_routes), plural(write_routes, "write route"));
+    Some(match (calls.has_reference, calls.tests) {
+        (true, 0) => format!("{routes} had a fault"),
+        (true, tests) => format!("{routes} had a fault; {} of {} ran", count(tests), plural(tests, "test")),
+        (false, 0) => format!("{routes} had a fault; the rest of the tests may reach more"),
+        (false, tests) => format!("{routes} had a fault; {} ran, and later ones may reach more", plural(tests, "test")),
+    })
 }
 
 fn coverage_of_pairs(scenario: &ScenarioResults) -> Option<String> {
@@ -138,7 +155,10 @@ fn own_coverage(scenario: &ScenarioResults) -> Option<String> {
         return Some(format!("no call to break{rest}: {}{advice}", why_no_point(calls)));
     }
     if points == 0 {
-        return Some("0 injection points tried, because the calls were still being recorded".to_owned());
+        return Some(format!(
+            "0 injection points tried; {} ran, and reached no write route",
+            plural(calls.tests, "test")
+        ));
     }
     let tried = calls.points.iter().filter(|point| point.attempts.iter().any(|it| it.end != AttemptEnd::NotTried));
     let tried = tried.count() + calls.points.iter().filter(|point| point.attempts.is_empty()).count();

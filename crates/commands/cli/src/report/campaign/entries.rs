@@ -39,8 +39,8 @@ pub(super) fn of_scenario(scenario: &ScenarioResults) -> Vec<Entry<'_>> {
     let violations = calls::violations(scenario);
     let mut all: Vec<Entry<'_>> = violations.iter().map(|group| of_broken_call(group, scenario)).collect();
     all.extend(of_failed_runs(scenario));
-    let unconfirmed = scenario.unconfirmed_call_findings().into_iter().map(|finding| FindingGroup(vec![finding]));
-    all.extend(unconfirmed.map(|group| Entry { kind: Kind::Unconfirmed, ..of_broken_call(&group, scenario) }));
+    let unconfirmed = calls::unconfirmed(scenario);
+    all.extend(unconfirmed.iter().map(|group| Entry { kind: Kind::Unconfirmed, ..of_broken_call(group, scenario) }));
     all.extend(of_nondeterminism(&scenario.recheck));
     all.extend(scenario.missing.iter().map(of_gap));
     if let Some(model) = &scenario.explored {

@@ -66,7 +66,7 @@ pub fn summary(results: &Results) -> String {
     let mut text = "## seedstorm\n\n| scenario | seeds | failed | verdict |\n|---|--:|--:|---|\n".to_owned();
     for scenario in &results.scenarios {
         let verdict = match scenario.verdict() {
-            CampaignVerdict::Holds if scenario.is_incomplete() => "**incomplete**",
+            CampaignVerdict::Incomplete => "**incomplete**",
             CampaignVerdict::Holds => "holds",
             CampaignVerdict::Vacuous => "**vacuous**",
             CampaignVerdict::Endless => "**unknown**",

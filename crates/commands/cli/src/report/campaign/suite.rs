@@ -27,7 +27,7 @@ pub(super) fn details(scenario: &ScenarioResults, is_verbose: bool, format: Text
     out.raw("");
     // The last line says so if the time has run out.
     let last = match calls::incomplete_text(scenario) {
-        Some(_) if matches!(scenario.verdict(), CampaignVerdict::Holds | CampaignVerdict::Vacuous) => Some(line),
+        Some(_) if matches!(scenario.verdict(), CampaignVerdict::Incomplete | CampaignVerdict::Vacuous) => Some(line),
         incomplete => {
             out.line(style, &line);
             incomplete.map(|text| format!("INCOMPLETE: {text}"))
@@ -74,6 +74,10 @@ fn add_findings<'a>(out: &mut TextReport, entries: &[Entry<'a>], is_verbose: boo
 /// Adds what has run, and with `has_tables` the counts of faults and assertions.
 fn add_statistics(out: &mut TextReport, scenario: &ScenarioResults, entries: &[Entry<'_>], has_tables: bool) {
     let tally = &scenario.tally;
+    if tally.runs == 0 {
+        add_remarks(out, entries, &[Kind::Vacuous]);
+        return;
+    }
     out.heading(&tally.commands().collect::<Vec<_>>().join("; "));
     add_runs(out, scenario);
     out.row("tests", &failed_tests::counts(tally));

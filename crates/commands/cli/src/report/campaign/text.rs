@@ -321,6 +321,7 @@ pub(super) fn verdict_word(verdict: CampaignVerdict) -> (TextStyle, &'static str
         CampaignVerdict::Liveness => (TextStyle::Bad, "FAILS (liveness)"),
         CampaignVerdict::Vacuous => (TextStyle::Warning, "VACUOUS"),
         CampaignVerdict::Endless => (TextStyle::Warning, "UNKNOWN"),
+        CampaignVerdict::Incomplete => (TextStyle::Warning, "INCOMPLETE"),
         CampaignVerdict::Holds => (TextStyle::Plain, "holds"),
     }
 }
@@ -333,14 +334,17 @@ pub(super) fn scenario_verdict(scenario: &ScenarioResults) -> (TextStyle, String
     let new = if calls::accepted(scenario).is_empty() { "" } else { "new " };
     // Such seeds say nothing about the failure rate of the whole suite.
     let is_aimed = scenario.extent == Some(Extent::Aimed);
+    let so_far = match tally.runs {
+        0 => format!("no {new}violation so far"),
+        runs => format!("no {new}failure in {}", plural(runs, "seed")),
+    };
     let line = match (scenario.verdict(), &tally.expected) {
-        (CampaignVerdict::Holds | CampaignVerdict::Vacuous, _) if tally.runs == 0 => {
+        (CampaignVerdict::Holds | CampaignVerdict::Vacuous, _) if tally.runs == 0 && tally.suite.is_none() => {
             return (TextStyle::Warning, format!("NO RESULT: {}", confidence_text(0, 0)));
         }
-        (CampaignVerdict::Holds, _) if calls::is_unfinished(scenario) => {
+        (CampaignVerdict::Incomplete, _) => {
             let rest = calls::incomplete_text(scenario).unwrap_or_else(|| "not all calls were tried".to_owned());
-            let (seeds, others) = (plural(tally.runs, "seed"), calls::other_findings(scenario));
-            return (TextStyle::Warning, format!("INCOMPLETE: no {new}failure in {seeds}, but {rest}{others}"));
+            return (style, format!("{word}: {so_far}, but {rest}{}", calls::other_findings(scenario)));
         }
         (CampaignVerdict::Holds, _) if tally.suite.as_ref().is_some_and(|suite| !suite.injected.is_empty()) => {
             let seeds = plural(tally.runs, "seed");
@@ -354,11 +358,10 @@ pub(super) fn scenario_verdict(scenario: &ScenarioResults) -> (TextStyle, String
             );
         }
         (CampaignVerdict::Vacuous, _) => {
-            let gaps = scenario.missing.iter().map(|gap| gap.to_string());
-            let first = gaps.take(1).map(|gap| gap.split([':', ';']).next().unwrap_or_default().to_owned());
+            let first = scenario.missing.first().map(|gap| gap.words().what).into_iter();
             let more = (scenario.missing.len() > 1).then(|| format!("and {} more", scenario.missing.len() - 1));
             let gaps: Vec<String> = first.chain(more).collect();
-            let line = format!("{word}: no failure in {}, but {}", plural(tally.runs, "seed"), gaps.join(", "));
+            let line = format!("{word}: {so_far}, but {}", gaps.join(", "));
             return (style, line + &operations::succeeded(from_ref(scenario)));
         }
         (CampaignVerdict::Safety, _) if tally.suite.is_some() => format!("FAILS: {}", suite_failures(scenario)),
@@ -454,9 +457,8 @@ fn per_cent(rate: f64) -> String {
 pub(super) fn campaign_verdict(results: &Results) -> (TextStyle, String) {
     let (style, word) = verdict_word(results.verdict());
     let (style, word) = match results.verdict() {
-        CampaignVerdict::Holds if results.interrupted => (TextStyle::Warning, "INTERRUPTED"),
-        CampaignVerdict::Holds if results.scenarios.iter().any(ScenarioResults::is_incomplete) => {
-            (TextStyle::Warning, "INCOMPLETE")
+        CampaignVerdict::Incomplete | CampaignVerdict::Holds if results.interrupted => {
+            (TextStyle::Warning, "INTERRUPTED")
         }
         CampaignVerdict::Holds => (TextStyle::Good, "HOLDS"),
         _ => (style, word),

@@ -3,6 +3,7 @@
 use super::setup::{RunSetup, layout_text};
 use super::summary;
 use crate::report::terminal::{TextFormat, TextReport, TextStyle, clipped, count, plural, short_duration};
+use seedstorm_application::stored;
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_kernel::sim::Outcome;
 use seedstorm_model::orchestrator::AssertionKind;
@@ -55,7 +56,7 @@ fn add_faults(out: &mut TextReport, scenario: &Scenario, outcome: &Outcome) {
     let faults: Vec<String> =
         faults.chain(points.map(|(name, point)| format!("{name:?} {}", count(point.hit)))).collect();
     out.row("faults", &if faults.is_empty() { "none".to_owned() } else { faults.join(", ") });
-    if scenario.params.contains_key("stepping") {
+    if stored::is_stepped(scenario) {
         out.row("steps", "the test is frozen between its requests, which leaves gaps in time");
     }
 }

@@ -1,0 +1,92 @@
+//! Turns the recording into attempts: those of new write routes on the way, and those of the whole suite at its end.
+
+use seedstorm_oracle::attempts::{Attempt, attempts};
+use seedstorm_oracle::results::{CallResults, Gap};
+
+use super::runs::{Halt, Runs};
+use super::trunk::Trunk;
+use super::tuning::SETTLE;
+use super::walk::{Recorded, Walk, improve};
+use super::work::Walked;
+
+#[derive(Default)]
+enum Stage {
+    #[default]
+    Unbegun,
+    Walking(Walk),
+    /// The settings did not suit this recording. A seed may show that the suite is broken before others are tried.
+    Unsuited(Recorded),
+}
+
+#[derive(Default)]
+pub(super) struct Walker {
+    stage: Stage,
+    steps: usize,
+    tests: usize,
+    has_failed_test: bool,
+}
+
+/// New recordings, each with its settings, and the attempts of the last one.
+pub(super) struct Reached<'a> {
+    pub(super) recordings: Vec<(Runs<'a>, Recorded)>,
+    pub(super) attempts: Vec<Attempt>,
+    pub(super) results: CallResults,
+}
+
+impl<'a> Reached<'a> {
+    fn of(runs: &Runs<'a>, recorded: Recorded) -> Result<Self, Halt> {
+        let (attempts, mut results) = attempts(&recorded.reference, &runs.application()?);
+        if runs.stepping.settle != SETTLE {
+            results.add_gap(Gap::ShortSettle(runs.stepping.settle));
+        }
+        Ok(Self { recordings: vec![(runs.clone(), recorded)], attempts, results })
+    }
+}
+
+impl Walker {
+    pub(super) fn progress(&self) -> Walked {
+        Walked { steps: self.steps, tests: self.tests as u64, has_failed_test: self.has_failed_test, plan: None }
+    }
+
+    fn count(&mut self, Recorded { reference, .. }: &Recorded) {
+        (self.steps, self.tests) = (reference.steps(), reference.tests());
+        self.has_failed_test = reference.failures().0 > 0;
+    }
+
+    /// Records a little further. The trunk has the usual settings, and gets those of the final recording.
+    pub(super) fn advance<'a>(&mut self, trunk: &mut Trunk<'a>) -> Result<Option<Reached<'a>>, Halt> {
+        let mut walk = match std::mem::take(&mut self.stage) {
+            Stage::Unbegun => Walk::begin(&trunk.runs)?,
+            Stage::Walking(walk) => walk,
+            Stage::Unsuited(first) => return self.record_again(trunk, first).map(Some),
+        };
+        if walk.advance(trunk)? {
+            (self.steps, self.tests, self.has_failed_test) = (walk.steps, walk.tests, walk.has_failed_test);
+            let mut reached = None;
+            if let Some(part) = walk.part() {
+                let all = Reached::of(&trunk.runs, part.clone())?;
+                reached = Some(Reached { attempts: walk.parts.end(&part.reference, all.attempts), ..all });
+            }
+            self.stage = Stage::Walking(walk);
+            return Ok(reached);
+        }
+        let whole = walk.end(&trunk.runs)?;
+        self.count(&whole);
+        if whole.reference.suits_settings() {
+            return Reached::of(&trunk.runs, whole).map(Some);
+        }
+        self.stage = Stage::Unsuited(whole);
+        Ok(None)
+    }
+
+    fn record_again<'a>(&mut self, trunk: &mut Trunk<'a>, first: Recorded) -> Result<Reached<'a>, Halt> {
+        let Some((better, recorded)) = improve(&trunk.runs, &first.reference)? else {
+            return Reached::of(&trunk.runs, first);
+        };
+        self.count(&recorded);
+        let mut reached = Reached::of(&better.runs, recorded)?;
+        // The attempts of its parts are still judged with the first recording.
+        reached.recordings.insert(0, (std::mem::replace(trunk, better).runs, first));
+        Ok(reached)
+    }
+}
