@@ -26,9 +26,11 @@ pub(crate) fn written_by(call: &StepCall) -> impl Iterator<Item = &TableUse> {
 pub(crate) struct Tables {
     /// Those from which a request that only reads selects. Nobody sees the new rows of others, such as a history.
     shown: BTreeSet<String>,
-    /// Those into which such a request or a timer inserts, and the words of their updates.
+    /// Those in which such a request or a timer inserts or deletes, and the words of their updates.
     filled_by_reads: BTreeSet<String>,
     changed_by_reads: BTreeMap<String, BTreeSet<String>>,
+    /// Those from which a timer deletes. That can happen to any row during a race.
+    purged: BTreeSet<String>,
     inserting_routes: BTreeMap<String, BTreeSet<Arc<str>>>,
 }
 
@@ -36,6 +38,8 @@ impl Tables {
     pub(crate) fn new(record: &Record) -> Self {
         let mut tables = Self::default();
         record.idle.calls.iter().for_each(|call| tables.add_bookkeeping(call));
+        let deletes = record.idle.calls.iter().flat_map(written_by).filter(|it| it.write == Some(WriteKind::Delete));
+        tables.purged.extend(deletes.map(|it| key_of(&it.table)));
         for (step, call) in record.steps.iter().flat_map(|step| foreground(step).map(move |call| (step, call))) {
             if step.is_mutating() {
                 for used in written_by(call).filter(|it| it.write == Some(WriteKind::Insert)) {
@@ -76,10 +80,14 @@ impl Tables {
         let compared = |(key, table): (String, &Table)| {
             let is_log = self.inserting_routes.get(&key).is_some_and(|routes| routes.len() >= ROUTES_OF_LOG);
             let ignored = self.changed_by_reads.get(&key).into_iter().flatten().cloned().collect();
-            let is_counted = self.shown.contains(&key) && !is_log && (counts_all || is_looked_at(&key));
+            // A GET that inserts explains the number of rows, but no value in another row.
+            let varies = is_log || self.filled_by_reads.contains(&key);
+            let is_counted = self.shown.contains(&key) && !varies && (counts_all || is_looked_at(&key));
             // Spoolman's tests of a measurement send no GET, because each answer has the updated row.
             let is_seen = self.shown.contains(&key) || has(&key, &[None]) && has(&key, &[Some(WriteKind::Update)]);
-            let is_compared = is_seen && !self.filled_by_reads.contains(&key);
+            let has_old_rows = has(&key, &[Some(WriteKind::Update)]);
+            let is_compared =
+                is_seen && !self.purged.contains(&key) && (has_old_rows || !self.filled_by_reads.contains(&key));
             is_compared.then(|| ComparedTable { table: table.clone(), is_counted, ignored })
         };
         changed.into_iter().filter_map(compared).collect()
@@ -108,5 +116,13 @@ mod tests {
         assert_eq!(compared(change), ["a"]);
         assert_eq!(compared(&format!("{change}; GET /b -> 200; api>db SELECT FROM b")), ["a", "b#"]);
         assert_eq!(compared(&format!("{change}; GET /b -> 200; api>db SELECT FROM b; api>db INSERT INTO b")), ["a"]);
+    }
+
+    #[test]
+    fn a_read_that_inserts_explains_only_the_number_of_rows() {
+        let run = "PUT /a -> 200; api>db SELECT FROM a; api>db UPDATE a; GET /a -> 200; api>db SELECT FROM a";
+        assert_eq!(compared(run), ["a#"]);
+        assert_eq!(compared(&format!("{run}; api>db INSERT INTO a")), ["a"]);
+        assert_eq!(compared(&format!("{run}; idle; w>db DELETE FROM a")), [""; 0]);
     }
 }

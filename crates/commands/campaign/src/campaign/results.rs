@@ -265,6 +265,7 @@ impl ScenarioResults {
     fn has_untried_calls(&self) -> bool {
         let calls = self.calls.as_ref().filter(|calls| self.call_shards.is_none() && !has_no_point(calls));
         calls.is_some_and(|calls| !calls.has_reference || CallCounts::of(calls).remaining > 0)
+            || !self.unconfirmed_call_findings().is_empty()
     }
 
     /// Adds the results of another part of the same campaign.

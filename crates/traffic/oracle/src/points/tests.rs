@@ -40,6 +40,7 @@ fn a_point_names_its_route_and_its_call() {
         callee: "db".to_owned(),
         call: "SELECT FROM users".to_owned(),
         is_empty: true,
+        is_write: false,
         attempts: Vec::new(),
     };
     assert_eq!(results("GET /users -> 404; api>db SELECT FROM users [empty]"), [expected]);

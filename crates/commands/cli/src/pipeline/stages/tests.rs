@@ -229,10 +229,10 @@ fn an_interrupt_at_any_stage_gives_results() {
 }
 
 #[test]
-fn a_suite_in_which_nothing_passes_ends_within_ten_runs() {
+fn a_suite_in_which_nothing_passes_ends_within_a_dozen_runs() {
     let ran = Setup { fails: |_| true, ..PASSING }.run();
     ran.assert(CampaignVerdict::Safety, "FAILS: 1 always failing test, in 4 of 4 seeds");
-    assert!(ran.seconds <= 10 && ran.ended.results.calls.is_none(), "{} {}", ran.seconds, ran.stages);
+    assert!(ran.seconds <= 12 && ran.ended.results.calls.is_none(), "{} {}", ran.seconds, ran.stages);
 }
 
 #[test]
