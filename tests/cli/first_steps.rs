@@ -238,7 +238,7 @@ fn the_help_begins_with_the_everyday_commands_and_its_examples_work() {
     let help = lab.run(&["--help"]).out;
     let section = |heading: &str| help.split("\n\n").find(|part| part.starts_with(heading)).unwrap().lines().skip(1);
     let everyday: Vec<&str> = section("Everyday commands:").filter_map(|line| line.split_whitespace().next()).collect();
-    assert_eq!(everyday, ["test", "run", "replay", "gate", "sweep"]);
+    assert_eq!(everyday, ["test", "cluster", "run", "replay", "gate", "sweep"]);
     assert!(help.contains("<COMMAND>\n\nEveryday commands:"), "{help}");
     assert!(lab.run(&["gate", "--help"]).out.contains("--seeds") && lab.run(&["-h"]).out.contains("Examples:"));
 

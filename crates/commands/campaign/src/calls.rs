@@ -1,8 +1,8 @@
 //! Breaks each call between the services of an application once, and judges what its ordinary tests then show.
 //!
 //! `planner` decides what runs next, and its first comment has the whole order. `ledger` holds what is known. `driver`
-//! owns the threads and the clock. Each of its workers has a run without faults, its `trunk`, and branches from that for
-//! the attempts that it takes.
+//! owns the threads and the clock. Each of its workers has a run without faults, its `trunk`, and branches from that
+//! for the attempts that it takes.
 
 mod catalog;
 mod driver;
@@ -17,6 +17,7 @@ mod walk;
 mod walker;
 mod work;
 
+use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
@@ -56,6 +57,8 @@ pub trait Observer: Sync {
     fn run_seed(&self) -> SeedEnd;
     /// Whether the user has accepted a finding.
     fn is_accepted(&self, finding: &CallFinding) -> bool;
+    /// Whether the user has accepted that a test fails.
+    fn accepts_test(&self, name: &str) -> bool;
     /// Writes the reproducer of a finding that is not accepted, and adds its path to the finding.
     fn save(&self, finding: &mut CallFinding, reproducer: &Reproducer, certainty: Certainty);
     /// Tells the user something. Events come one at a time.
@@ -69,6 +72,8 @@ pub trait Observer: Sync {
 pub struct Enumerated {
     /// Its points and its findings.
     pub results: CallResults,
+    /// The tests that have failed in the recording and are not accepted, and the reason if that has failed itself.
+    pub failed_tests: BTreeSet<String>,
     /// How far it has got.
     pub progress: Progress,
     /// The real time that its attempts have taken, without the recording, pairs, confirmations and seeds.

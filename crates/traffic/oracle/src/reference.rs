@@ -119,6 +119,12 @@ impl Reference {
         (self.of_suite.failing_tests.len(), self.record.tests.iter().filter(|test| test.round == 0).count())
     }
 
+    /// The tests that have failed.
+    #[must_use]
+    pub fn failing_tests(&self) -> &[Arc<str>] {
+        &self.of_suite.failing_tests
+    }
+
     /// Whether the settings of the recording suit the application, as far as it shows.
     #[must_use]
     pub fn suits_settings(&self) -> bool {

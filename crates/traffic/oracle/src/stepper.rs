@@ -123,7 +123,7 @@ pub struct Stepper {
 }
 
 impl Stepper {
-    /// A stepper for the tests on these nodes. Each test may take `timeout`, not counting the freezes.
+    /// A stepper for the tests on these nodes. Their command may take `timeout`, not counting the freezes.
     #[must_use]
     pub fn new(settings: &Stepping, names: ServiceNames, test_nodes: NodeSet, timeout: Span) -> Self {
         Self {

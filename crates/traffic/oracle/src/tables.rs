@@ -57,11 +57,14 @@ impl Tables {
 
     fn add_bookkeeping(&mut self, call: &StepCall) {
         for TableUse { table, write } in written_by(call) {
-            if *write == Some(WriteKind::Update) {
-                let assignments = call.seen.call.shape.split(" WHERE ").next().unwrap_or_default().to_lowercase();
-                let words = assignments.split([' ', ',', '.']).map(str::to_owned);
-                self.changed_by_reads.entry(key_of(table)).or_default().extend(words);
-            } else {
+            let statement = call.seen.call.shape.to_lowercase();
+            let is_upsert = ["do update", "on duplicate key", "replace into"].iter().any(|it| statement.contains(it));
+            if *write == Some(WriteKind::Update) || is_upsert {
+                let assignments = statement.split(" where ").next().unwrap_or_default();
+                let words = assignments.split(|char| " ,.".contains(char) || is_upsert && "()".contains(char));
+                self.changed_by_reads.entry(key_of(table)).or_default().extend(words.map(str::to_owned));
+            }
+            if *write != Some(WriteKind::Update) {
                 self.filled_by_reads.insert(key_of(table));
             }
         }
@@ -124,5 +127,7 @@ mod tests {
         assert_eq!(compared(run), ["a#"]);
         assert_eq!(compared(&format!("{run}; api>db INSERT INTO a")), ["a"]);
         assert_eq!(compared(&format!("{run}; idle; w>db DELETE FROM a")), [""; 0]);
+        let upsert = reference(&format!("{run}; idle; w>db INSERT INTO a (hits) ON CONFLICT DO UPDATE"));
+        assert!(upsert.tables.changed_by(&[&upsert.record.steps[0]], false)[0].ignored.contains(&"hits".to_owned()));
     }
 }

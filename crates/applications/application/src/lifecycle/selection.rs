@@ -15,7 +15,7 @@ const LONGEST_NAME: usize = 60;
 /// How long a test may take unless the scenario says otherwise.
 pub(crate) const DEFAULT_TIMEOUT: Span = Span::secs(300);
 /// The same for a suite, until the trial run has shown how long it takes.
-const SUITE_TIMEOUT: Span = Span::secs(1_800);
+pub(super) const SUITE_TIMEOUT: Span = Span::secs(1_800);
 /// What sh, bash, Perl, Ruby, Python and pytest print if their script `{}` does not exist.
 const MISSING_SCRIPT: [&str; 6] =
     ["cannot open {}:", "sh: {}: No such file", "script \"{}\"", "directory -- {}", "{}': [Errno 2]", "not found: {}"];

@@ -12,6 +12,7 @@ use seedstorm_oracle::record::{Record, ServiceEnd, ServiceNames, TestFailure};
 use seedstorm_oracle::stepper::{Command, Stepper};
 use seedstorm_suite::{Reason, Status, TestProgress, TestResult};
 
+use super::selection::SUITE_TIMEOUT;
 use super::{DEFAULT_TIMEOUT, Lifecycle, Stage};
 use crate::event::{CommandEnd, Order, ProgramEnd};
 use crate::presets::is_exposed;
@@ -63,7 +64,9 @@ impl Stepped {
         let has_own_machine = application.services.iter().any(|it| it.role == Role::Test && it.has_ordinary_test());
         let role = if has_own_machine || !settings.follows_loopback { Role::Test } else { Role::Server };
         let tests = application.services.iter().filter(|it| it.role == role && it.has_ordinary_test());
-        let timeout = tests.clone().filter_map(|it| it.settings.test_timeout).max().unwrap_or(DEFAULT_TIMEOUT);
+        // The trial run of a suite may have ended before its slow tests.
+        let usual = if application.shared_settings().suite { SUITE_TIMEOUT } else { DEFAULT_TIMEOUT };
+        let timeout = tests.clone().filter_map(|it| it.settings.test_timeout).max().unwrap_or(usual);
         let test_nodes: NodeSet = tests.map(|service| service.node).collect();
         let names = ServiceNames(application.services.iter().map(|service| service.group.as_str().into()).collect());
         let stepper = Stepper::new(settings, names, test_nodes.clone(), timeout);

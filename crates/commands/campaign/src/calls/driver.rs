@@ -58,6 +58,7 @@ pub(super) fn run<'a>(runs: Runs<'a>, options: &'a EnumerationOptions<'a>) -> En
     Enumerated {
         joint_coverage: catalog.add_to(&mut history, &ledger.traces(), is_whole),
         results,
+        failed_tests: ledger.failed_tests().clone(),
         progress: ledger.progress(),
         time_of_attempts: planner.time_of_attempts() / options.jobs.get() as u32,
         history,
@@ -115,7 +116,8 @@ impl<'a> Driver<'a> {
     fn walk(&self, trunk: &mut Trunk<'a>, walker: &mut Walker) -> (WorkResult, MutexGuard<'_, State<'a>>) {
         let result = walker.advance(trunk);
         let mut state = locked(&self.state);
-        let mut walked = walker.progress();
+        let mut walked = walker.take_progress();
+        walked.failed_tests.retain(|name| !self.options.observer.accepts_test(name));
         walked.plan = match result {
             Ok(None) => None,
             Ok(Some(Reached { recordings, attempts, results })) => {
@@ -126,8 +128,8 @@ impl<'a> Driver<'a> {
             Err(Halt::Failed(why)) => {
                 state.catalog.end_with_last_part();
                 let results =
-                    CallResults { has_reference: true, gaps: vec![Gap::FailedRun(why)], ..Default::default() };
-                walked.has_failed_test = true;
+                    CallResults { has_reference: true, gaps: vec![Gap::FailedRun(why.clone())], ..Default::default() };
+                walked.failed_tests.insert(why);
                 Some(Plan { is_whole: true, results, ..Plan::default() })
             }
         };

@@ -84,7 +84,8 @@ impl<'a, 'r> Investigation<'a, 'r> {
     ) -> Checked {
         let reference = &recording.recorded.reference;
         let Some(attempt) = &attempt.renewed(reference) else {
-            let conclusion = Conclusion { end: AttemptEnd::Recovered, excused: 0, next: None, objection: None };
+            let conclusion =
+                Conclusion { end: AttemptEnd::Recovered, excused: 0, next: None, objection: None, is_aborted: false };
             return Checked { conclusion: Some(conclusion), ..Checked::default() };
         };
         let first = attempt.experiment(reference);
@@ -110,18 +111,19 @@ impl<'a, 'r> Investigation<'a, 'r> {
     fn conclude(mut self, memos: &Memos) -> Checked {
         let result = self.run();
         self.checked.gaps.extend(self.trunk.refusal.take().map(Gap::NoSnapshot));
+        let is_aborted = result.is_err();
         let (end, excused) = match result {
             Ok(result) => result,
             Err(Halt::Stopped) => return self.checked,
             Err(Halt::Failed(why)) => {
                 self.checked.gaps.push(Gap::FailedRun(why));
-                (self.next, self.objection) = (None, Some(Dismissal::Confirmation));
+                self.next = self.next.filter(|&next| next == Check::Confirm);
                 (self.memo.end.unwrap_or(AttemptEnd::Inconclusive), 0)
             }
         };
         memos.keep(self.work.id, self.memo, self.next);
         Checked {
-            conclusion: Some(Conclusion { end, excused, next: self.next, objection: self.objection }),
+            conclusion: Some(Conclusion { end, excused, next: self.next, objection: self.objection, is_aborted }),
             ..self.checked
         }
     }

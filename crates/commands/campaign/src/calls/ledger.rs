@@ -1,11 +1,11 @@
 //! Everything that the search has planned, tried and found. Progress, results and history are read from it.
 //!
-//! It only grows. An attempt has one entry, which never moves to another test. A finding is never removed: it is closed,
-//! either because a later check of its own attempt has replaced it, or with the reason for its dismissal.
+//! It only grows. An attempt has one entry, which never moves to another test. A finding is never removed: it is
+//! closed, either because a later check of its own attempt has replaced it, or with the reason for its dismissal.
 
 mod results;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use seedstorm_oracle::results::{CallFinding, CallResults, Gap, Injection, PointResult};
 
@@ -91,18 +91,18 @@ impl Ledger {
         self.walked.steps
     }
 
-    pub(super) fn has_failed_test(&self) -> bool {
-        self.walked.has_failed_test
+    pub(super) fn failed_tests(&self) -> &BTreeSet<String> {
+        &self.walked.failed_tests
     }
 
     /// Adds a further part of the recording.
-    pub(super) fn add_walk(&mut self, walked: Walked) {
-        walked.plan.iter().for_each(|plan| self.add_plan(plan));
-        self.walked = Walked {
-            has_failed_test: self.walked.has_failed_test || walked.has_failed_test,
-            plan: walked.plan.filter(|plan| plan.is_whole),
-            ..walked
-        };
+    pub(super) fn add_walk(&mut self, Walked { steps, tests, failed_tests, plan }: Walked) {
+        (self.walked.steps, self.walked.tests) = (steps, tests);
+        self.walked.failed_tests.extend(failed_tests);
+        if let Some(plan) = plan {
+            self.add_plan(&plan);
+            self.walked.plan = plan.is_whole.then_some(plan);
+        }
     }
 
     fn add_plan(&mut self, plan: &Plan) {
@@ -153,11 +153,6 @@ impl Ledger {
         self.open_of(entry).any(Record::is_violation)
     }
 
-    /// Whether any violation waits for its confirmation.
-    pub(super) fn has_suspect(&self) -> bool {
-        self.open().any(|record| record.is(Certainty::Suspected))
-    }
-
     /// The entries whose confirmation would change the exit code.
     pub(super) fn deciding_suspects(&self) -> Vec<usize> {
         let new = || self.open().filter(|record| !record.observation.is_accepted);
@@ -188,15 +183,15 @@ impl Ledger {
         }
         if let Some(conclusion) = checked.conclusion {
             self.entries[entry].checks.push(Done { knew_all, conclusion, gaps: checked.gaps });
-            if conclusion.next != Some(Check::Confirm) {
+            if conclusion.next != Some(Check::Confirm) && !conclusion.is_aborted {
                 events.extend(self.close(entry, knew_all, conclusion.objection));
             }
         }
         events
     }
 
-    /// Closes the suspicions of an attempt that needs no confirmation any more, and what it has shown with a part of the
-    /// suite if it has now been checked with all of it. Nothing else ever closes a finding.
+    /// Closes the suspicions of an attempt that needs no confirmation any more, and what it has shown with a part of
+    /// the suite if it has now been checked with all of it. Nothing else ever closes a finding.
     fn close(&mut self, entry: usize, knew_all: bool, objection: Option<Dismissal>) -> Vec<Event> {
         let is_decided = |record: &Record| record.is(Certainty::Suspected) || knew_all && !record.knew_all;
         let mut events = Vec::new();

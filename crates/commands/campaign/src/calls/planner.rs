@@ -3,24 +3,26 @@
 //! The planner is a deterministic state machine. It has no thread, clock or file, and does not know the time limit. The
 //! limit only cuts its order short, so a longer command continues a shorter one.
 //!
-//! One worker, the *walker*, records the tests without faults. That is worker 1, or worker 0 if it is alone. When a test
-//! has reached a new write route, the attempts at that request enter the ledger. When the recording ends, so do those of
-//! the whole suite. Only worker 0 runs seeds. A worker that is free takes the first of these that it can:
+//! One worker, the *walker*, records the tests without faults. That is worker 1, or worker 0 if it is alone. When a
+//! test has reached a new write route, the attempts at that request enter the ledger. When the recording ends, so do
+//! those of the whole suite. Only worker 0 runs seeds. A worker that is free takes the first of these that it can:
 //!
 //! 1. The first seed, if a test has failed in the recording. It shows whether the suite is broken.
 //! 2. The confirmation of a suspected violation, as long as none is confirmed, because that decides the exit code. It
 //!    waits until 50 requests or the whole suite are recorded.
-//! 3. The first attempt of each write route, and the attempts that earlier commands make urgent. During the recording,
-//!    only the walker takes these, because it has their snapshots.
+//! 3. The first attempt of each write route, and the attempts that have failed in an earlier command or whose route has
+//!    changed since. During the recording, they are left to the walker, which is already at their request.
 //! 4. The recording, if it is the walker.
-//! 5. Of further attempts, pairs, further confirmations and the first seeds, the kind that is furthest behind its share
-//!    of the time. Attempts get two shares, and each other kind one. Checks of recovery are the last attempts.
-//! 6. The last pass, once the whole suite is recorded.
+//! 5. Of further attempts, pairs of racing requests, further confirmations and the first four seeds, the kind that is
+//!    furthest behind its share of the time. Further attempts get two shares, and each other kind one. Checks of
+//!    recovery are the last of the further attempts.
+//! 6. The *last pass*, once the whole suite is recorded. It makes the attempts that others have probably made needless,
+//!    and repeats the rest without shortcuts.
 //!
 //! An attempt is judged with as much of the recording as is known when it begins. Later tests can show that a write is
-//! only bookkeeping, so each attempt that was made during the recording is made again afterwards: under 5 if it has
-//! shown a violation, under 3 if it has shown a warning, and otherwise under 6. A complete search thus has the same
-//! findings for any number of workers and shards.
+//! only bookkeeping, so each attempt that was made during the recording is made again afterwards: as a confirmation if
+//! it has shown a violation, under 3 if it has shown a warning, which is cheap, and otherwise under 6. A complete
+//! search thus has the same findings for any number of workers and shards.
 
 #[cfg(test)]
 mod fake;
@@ -165,7 +167,7 @@ impl Planner {
     }
 
     fn needs_seed_at_once(&self) -> bool {
-        self.ledger.has_failed_test() && self.seed.is_none()
+        !self.ledger.failed_tests().is_empty() && self.seed.is_none()
     }
 
     /// What this worker should do next. If there is nothing, it asks again when another one has finished.
@@ -211,7 +213,8 @@ impl Planner {
             }
         }
         // An attempt that has left its suspicion to another one waits until that is decided.
-        let may_repeat = !self.ledger.has_suspect();
+        let may_repeat =
+            !self.running.values().any(|it| it.attempt.is_some_and(|(_, check, _)| check == Check::Confirm));
         let has_confirmation =
             may_confirm && queue(Lane::Confirmations).next().is_some_and(|(_, &it)| it != Check::Repeat || may_repeat);
         let has_seed = worker == SEED_WORKER && self.seed.is_none_or(|end| end == SeedEnd::More);

@@ -33,7 +33,8 @@ pub(super) struct Walk {
     /// How many steps have begun, and how many tests have ended.
     pub(super) steps: usize,
     pub(super) tests: usize,
-    pub(super) has_failed_test: bool,
+    /// The tests that have failed since the walker has last looked.
+    pub(super) failed_tests: Vec<Arc<str>>,
     /// How much longer it walks before it takes a snapshot that no route needs.
     until_snapshot: Duration,
 }
@@ -47,7 +48,7 @@ impl Walk {
         let mut run = runs.start()?;
         lifecycle(&mut *run).record_reference();
         let (parts, until_snapshot) = Default::default();
-        Ok(Self { run, parts, steps: 0, tests: 0, has_failed_test: false, until_snapshot })
+        Ok(Self { run, parts, steps: 0, tests: 0, failed_tests: Vec::new(), until_snapshot })
     }
 
     /// Goes on until a step begins or a test ends. Returns `false` if the tests are over.
@@ -60,7 +61,7 @@ impl Walk {
         let Some(stepper) = stepper(self.run.driver()).filter(|it| is_there && it.is_recording_tests()) else {
             return Ok(false);
         };
-        self.has_failed_test |= stepper.has_failure_after(tests);
+        self.failed_tests.extend(stepper.failures_after(tests).cloned());
         self.tests = stepper.ended_tests();
         if stepper.steps_begun() <= step {
             return Ok(true);

@@ -1,5 +1,7 @@
 //! Turns the recording into attempts: those of new write routes on the way, and those of the whole suite at its end.
 
+use std::sync::Arc;
+
 use seedstorm_oracle::attempts::{Attempt, attempts};
 use seedstorm_oracle::results::{CallResults, Gap};
 
@@ -23,7 +25,7 @@ pub(super) struct Walker {
     stage: Stage,
     steps: usize,
     tests: usize,
-    has_failed_test: bool,
+    failed_tests: Vec<Arc<str>>,
 }
 
 /// New recordings, each with its settings, and the attempts of the last one.
@@ -44,13 +46,15 @@ impl<'a> Reached<'a> {
 }
 
 impl Walker {
-    pub(super) fn progress(&self) -> Walked {
-        Walked { steps: self.steps, tests: self.tests as u64, has_failed_test: self.has_failed_test, plan: None }
+    /// How far it has got, and which tests have failed since the last call.
+    pub(super) fn take_progress(&mut self) -> Walked {
+        let failed_tests = self.failed_tests.drain(..).map(|name| name.to_string()).collect();
+        Walked { steps: self.steps, tests: self.tests as u64, failed_tests, plan: None }
     }
 
     fn count(&mut self, Recorded { reference, .. }: &Recorded) {
         (self.steps, self.tests) = (reference.steps(), reference.tests());
-        self.has_failed_test = reference.failures().0 > 0;
+        self.failed_tests = reference.failing_tests().to_vec();
     }
 
     /// Records a little further. The trunk has the usual settings, and gets those of the final recording.
@@ -61,7 +65,8 @@ impl Walker {
             Stage::Unsuited(first) => return self.record_again(trunk, first).map(Some),
         };
         if walk.advance(trunk)? {
-            (self.steps, self.tests, self.has_failed_test) = (walk.steps, walk.tests, walk.has_failed_test);
+            (self.steps, self.tests) = (walk.steps, walk.tests);
+            self.failed_tests.append(&mut walk.failed_tests);
             let mut reached = None;
             if let Some(part) = walk.part() {
                 let all = Reached::of(&trunk.runs, part.clone())?;

@@ -1,6 +1,6 @@
 //! What the planner asks of a worker, and what the worker answers.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use seedstorm_oracle::history::Urgency;
 use seedstorm_oracle::results::{AttemptEnd, CallFinding, CallResults, Gap};
@@ -72,7 +72,8 @@ pub(super) struct Walked {
     /// How many steps and tests are recorded now.
     pub(super) steps: usize,
     pub(super) tests: u64,
-    pub(super) has_failed_test: bool,
+    /// The tests that have failed in this part of the walk, and are not accepted.
+    pub(super) failed_tests: BTreeSet<String>,
     /// The attempts of the routes that a test has just reached, or at the end those of the whole suite.
     pub(super) plan: Option<Plan>,
 }
@@ -145,6 +146,8 @@ pub(super) struct Conclusion {
     pub(super) next: Option<Check>,
     /// What has spoken against a violation, if any run has.
     pub(super) objection: Option<Dismissal>,
+    /// Whether a run could not be finished. That says nothing against a finding.
+    pub(super) is_aborted: bool,
 }
 
 /// Why a finding was dismissed.
@@ -154,7 +157,7 @@ pub enum Dismissal {
     Control,
     /// A further run of its own attempt does not show it.
     Confirmation,
-    /// Its own attempt no longer shows it, given what later tests do without any fault.
+    /// Its own attempt no longer shows it when it is judged with the whole suite.
     LaterTests,
 }
 

@@ -192,11 +192,7 @@ impl Incomplete {
     pub fn of(calls: &CallResults, [runs, planned, left]: [u64; 3], spent: Duration) -> Option<Self> {
         let seconds_left = (runs > 0).then(|| (spent.as_secs_f64() / runs as f64 * left as f64).ceil() as u64);
         let is_known = calls.has_reference || has_no_point(calls);
-        (left > 0 || !is_known || !calls.unconfirmed.is_empty()).then_some(Self {
-            runs,
-            planned_runs: is_known.then_some(planned),
-            seconds_left,
-        })
+        (left > 0 || !is_known).then_some(Self { runs, planned_runs: is_known.then_some(planned), seconds_left })
     }
 }
 

@@ -134,7 +134,7 @@ pub enum CoverageGap {
     AnyCall,
     /// Calls were to be broken, but the time ran out before the first.
     AnyAttempt,
-    /// Tests have failed in the trial run, and the time ran out before a seed had ended.
+    /// Tests have failed in the trial run or the recording, and the time ran out before a seed had ended.
     Unexamined {
         /// Their names.
         tests: Vec<String>,

@@ -237,7 +237,9 @@ impl ScenarioResults {
     }
 
     fn is_same_campaign(&self, other: &Self) -> bool {
-        let has_same_tests = self.tally.suite.is_none() || self.tally.commands().eq(other.tally.commands());
+        // A shard may have ended before its first seed.
+        let is_known = self.tally.suite.is_some() && self.tally.runs > 0 && other.tally.runs > 0;
+        let has_same_tests = !is_known || self.tally.commands().eq(other.tally.commands());
         (&self.file, &self.bug, &self.set, &self.only) == (&other.file, &other.bug, &other.set, &other.only)
             && has_same_tests
     }

@@ -1,6 +1,7 @@
 //! The stage that records the calls of a suite, and breaks each of them once. It does the work of the search that
 //! needs files or the terminal, and runs the first seeds when the planner asks for them.
 
+use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -36,6 +37,8 @@ pub(super) struct BrokenCalls {
     /// The violations that are not accepted, including the examples that better ones have replaced.
     pub(super) cases: Vec<Case>,
     pub(super) has_violation: bool,
+    /// The tests that have failed in the recording, and are not accepted.
+    pub(super) failed_tests: BTreeSet<String>,
     pub(super) error: Option<CliError>,
 }
 
@@ -63,7 +66,7 @@ pub(super) fn run(
     // All shards have the same seed. The seeds report an error in the scenario.
     let Ok((scenario, mut plan)) = job.prepare(Seed(options.sample.first)) else { return BrokenCalls::default() };
     plan.timeline.clear();
-    if trial.is_partial {
+    if calls::may_have_calls(&scenario).is_ok_and(|may_have| may_have) {
         budget.limit_first_run(trial.took);
     }
     let history_file = suite.cache.as_ref().and_then(|cache| HistoryFile::new(cache, &scenario, shard));
@@ -75,7 +78,7 @@ pub(super) fn run(
     listener.on(Event::Began(Activity::Recording));
     let enumerated = (suite.enumerate)(job.runner, &scenario, &plan, &enumeration);
     let mut found = std::mem::take(&mut *stage.found());
-    let Enumerated { results, progress, time_of_attempts, history, joint_coverage } = match enumerated {
+    let Enumerated { results, failed_tests, progress, time_of_attempts, history, joint_coverage } = match enumerated {
         Ok(enumerated) => enumerated,
         Err(error) => return BrokenCalls { error: Some(job.document.add_place(error).into()), ..found },
     };
@@ -97,7 +100,7 @@ pub(super) fn run(
             listener.on(Event::NoHistory(&why));
         }
     }
-    BrokenCalls { results: Some(results), ..found }
+    BrokenCalls { results: Some(results), failed_tests, ..found }
 }
 
 impl Stage<'_> {
@@ -130,6 +133,10 @@ impl Observer for Stage<'_> {
 
     fn is_accepted(&self, finding: &CallFinding) -> bool {
         accept::lists_finding(self.campaign.accepted(), finding)
+    }
+
+    fn accepts_test(&self, name: &str) -> bool {
+        accept::lists_test(self.campaign.accepted(), name)
     }
 
     fn save(&self, finding: &mut CallFinding, reproducer: &Reproducer, certainty: Certainty) {

@@ -1,6 +1,7 @@
 //! The order of the stages of `test`, `gate` and `seedstorm::check`.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -25,10 +26,6 @@ use super::{missing_variables, recheck};
 use crate::terminal::error::CliError;
 use crate::terminal::events::{Activity, Event, Listener};
 
-/// If the time limit cancels the trial run after this long, and all tests so far have passed, the suite is merely too
-/// long. Before that, the result is vacuous.
-const SHORTEST_PASS: Duration = Duration::from_secs(60);
-
 /// Runs all stages. Only a suite has a trial run and broken calls, whose planner also decides when the first seeds run.
 ///
 /// The search comes first. Reports and shrinking take several runs for each finding, so they wait until it has ended.
@@ -38,9 +35,9 @@ pub(crate) fn run(mut campaign: Campaign<'_>, listener: &dyn Listener) -> Result
     if interrupted || trial.is_cancelled {
         let mut results = ScenarioResults::new(&campaign.job, campaign.changes.bug.as_deref());
         if !interrupted {
-            let has_passed = trial.tests.failed().count() < trial.tests.len() && trial.took >= SHORTEST_PASS;
-            results.missing.extend((campaign.needs_attempt() && !has_passed).then_some(CoverageGap::AnyAttempt));
-            note_missing_seeds(&mut results, &campaign, &trial);
+            let is_vacuous = campaign.needs_attempt() && !trial.has_passed_without_calls();
+            results.missing.extend(is_vacuous.then_some(CoverageGap::AnyAttempt));
+            note_missing_seeds(&mut results, &campaign, &trial, BTreeSet::new());
         }
         return Ok(Ended { results, errors: Vec::new(), interrupted });
     }
@@ -61,7 +58,8 @@ pub(crate) fn run(mut campaign: Campaign<'_>, listener: &dyn Listener) -> Result
     }
     let pipeline = Pipeline::with_budget(budget, &job, campaign.options.jobs, campaign.files, listener);
     let seeds = Seeds::new(campaign, &pipeline);
-    let calls = broken_calls::run(campaign, &pipeline, &seeds, &trial);
+    let mut calls = broken_calls::run(campaign, &pipeline, &seeds, &trial);
+    let failed_tests = std::mem::take(&mut calls.failed_tests);
     let outcome = seeds.run_rest(&calls);
 
     // The time may have run out before the trial run of the seeds, which must not be made now.
@@ -69,7 +67,7 @@ pub(crate) fn run(mut campaign: Campaign<'_>, listener: &dyn Listener) -> Result
     let mut found = Found::new(campaign, &pipeline, completed, outcome, calls);
     found.results.extent = seeds.tried.get().and_then(|large| Some(large.as_ref()?.extent.clone()));
     found.results.guided = seeds.guided.as_ref().map(GuidedSearch::results);
-    found.find_gaps(&trial);
+    found.find_gaps(&trial, failed_tests);
     found.save(&seeds);
     if !pipeline.budget.is_interrupted() {
         found.explain_calls();
@@ -82,13 +80,18 @@ pub(crate) fn run(mut campaign: Campaign<'_>, listener: &dyn Listener) -> Result
 
 /// Says that the time limit has ended a suite before its first seed. The tests that have failed until then have no
 /// finding, and must not pass either.
-fn note_missing_seeds(results: &mut ScenarioResults, campaign: &Campaign<'_>, trial: &Trial<'_>) {
+fn note_missing_seeds(
+    results: &mut ScenarioResults,
+    campaign: &Campaign<'_>,
+    trial: &Trial<'_>,
+    mut tests: BTreeSet<String>,
+) {
     results.tally.suite.get_or_insert_default();
     results.incomplete.get_or_insert(Incomplete { runs: 0, planned_runs: Some(0), seconds_left: None });
     let failed = trial.tests.failed().map(|(_, name)| name).filter(|name| !lists_test(campaign.accepted(), name));
-    let tests: Vec<String> = failed.map(str::to_owned).collect();
+    tests.extend(failed.map(str::to_owned));
     if !tests.is_empty() {
-        results.missing.insert(0, CoverageGap::Unexamined { tests });
+        results.missing.insert(0, CoverageGap::Unexamined { tests: tests.into_iter().collect() });
     }
 }
 
@@ -147,7 +150,7 @@ impl<'a> Found<'a> {
     }
 
     /// Finds what the runs did not test.
-    fn find_gaps(&mut self, trial: &Trial<'_>) {
+    fn find_gaps(&mut self, trial: &Trial<'_>, failed_tests: BTreeSet<String>) {
         let Self { campaign, pipeline, results, errors, .. } = self;
         let job = pipeline.job;
         let lacks_seeds = campaign.suite.is_some() && results.tally.runs == 0;
@@ -163,11 +166,12 @@ impl<'a> Found<'a> {
             results.missing.push(CoverageGap::AnyCall);
         }
         let has_attempt = results.calls.as_ref().is_some_and(|calls| CallCounts::of(calls).attempts > 0);
-        if campaign.needs_attempt() && results.incomplete.is_some() && !has_attempt {
+        if campaign.needs_attempt() && results.incomplete.is_some() && !has_attempt && !trial.has_passed_without_calls()
+        {
             results.missing.push(CoverageGap::AnyAttempt);
         }
         if lacks_seeds && pipeline.budget.time_for_seeds() == Some(Duration::ZERO) {
-            note_missing_seeds(results, campaign, trial);
+            note_missing_seeds(results, campaign, trial, failed_tests);
         } else if lacks_seeds && results.calls.is_some() {
             results.tally.suite.get_or_insert_default();
         }

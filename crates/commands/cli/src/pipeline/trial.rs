@@ -21,16 +21,29 @@ use crate::terminal::ticker::Ticker;
 /// If a suite does not fit into the default time, its seeds run one in this many of the tests that have.
 const SEEDS_RUN_ONE_IN: usize = 5;
 
+/// Tests that pass for this long without a request belong to a suite that is merely too long for its limit.
+const SHORTEST_PASS: Duration = Duration::from_secs(60);
+
 /// What the trial run has shown.
 #[derive(Default)]
 pub(super) struct Trial<'a> {
     /// The job that it has completed. It is `None` if the run was cancelled, or if the campaign has no suite.
     pub(super) job: Option<Job<'a>>,
     /// Whether it has ended after the first tests, so that the seeds need a trial run of their own.
-    pub(super) is_partial: bool,
+    is_partial: bool,
     pub(super) is_cancelled: bool,
     pub(super) took: Duration,
     pub(super) tests: EndedTests,
+}
+
+impl Trial<'_> {
+    /// Whether it has passed as a suite without calls does, so that a lack of attempts is not vacuous. It ends with the
+    /// first test that passes after a request, so of two that have passed, one has needed none. A longer limit never
+    /// takes this back.
+    pub(super) fn has_passed_without_calls(&self) -> bool {
+        let is_whole = !self.is_cancelled && !self.is_partial;
+        self.tests.len() - self.tests.failed().count() >= 2 && (is_whole || self.took >= SHORTEST_PASS)
+    }
 }
 
 /// Completes a scenario, unless the time limit or an interrupt cancels that. The default limit waits for a first test,
@@ -54,7 +67,8 @@ fn complete(
     let prepare = || job.prepare(Seed(campaign.options.sample.first)).map(|(scenario, _)| scenario);
     let result = activity::noting_tests(tests, || activity::cancellable(Some(stop), prepare));
     drop(ticker);
-    let is_cancelled = stop.load(Ordering::Relaxed) || campaign.clock.interrupt.load(Ordering::Relaxed);
+    let is_cancelled =
+        result.is_err() && stop.load(Ordering::Relaxed) || campaign.clock.interrupt.load(Ordering::Relaxed);
     let tests = tests.lock().unwrap_or_else(PoisonError::into_inner).clone();
     ((!is_cancelled).then_some(result), tests)
 }

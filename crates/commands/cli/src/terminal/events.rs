@@ -151,7 +151,7 @@ fn line_of_search(event: &calls::Event) -> Option<String> {
             let why = match why {
                 Dismissal::Control => "a run without the fault fails too",
                 Dismissal::Confirmation => "a further run with the same fault does not show it",
-                Dismissal::LaterTests => "later tests show the same without any fault",
+                Dismissal::LaterTests => "it does not show when the later tests are taken into account",
             };
             format!("dismissed: {}: {why}", FindingGroup(vec![finding]).title())
         }

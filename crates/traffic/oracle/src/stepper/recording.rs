@@ -6,7 +6,7 @@ use seedstorm_proxy::Proxy;
 
 use super::procedure::Stage;
 use super::{Phase, Stepper};
-use crate::record::{Record, Step, is_mutating};
+use crate::record::{Record, Step, TestRun, is_mutating};
 
 impl Stepper {
     /// Whether this is the reference run, and the command has not begun again.
@@ -30,10 +30,9 @@ impl Stepper {
         self.record.tests.len()
     }
 
-    /// Whether a test has failed, without counting this many at the beginning.
-    #[must_use]
-    pub fn has_failure_after(&self, tests: usize) -> bool {
-        self.record.tests.iter().skip(tests).any(|test| test.failure.is_some())
+    /// The tests that have failed, without counting this many tests at the beginning.
+    pub fn failures_after(&self, tests: usize) -> impl Iterator<Item = &Arc<str>> {
+        self.record.tests.iter().skip(tests).filter(|test| test.failure.is_some()).map(|test| &test.name)
     }
 
     pub(crate) fn ended_steps(&self) -> &[Step] {
@@ -48,7 +47,9 @@ impl Stepper {
     }
 
     pub(crate) fn has_command_ended(&self) -> bool {
-        self.suite.has_ended
+        let last_request = self.step().map(|step| step.began);
+        let is_end = |test: &TestRun| test.is_command && Some(test.ended) >= last_request;
+        self.suite.has_ended || self.record.tests.last().is_some_and(is_end)
     }
 
     /// Whether the tests that may have sent this step have ended. Some runners report no beginnings.

@@ -70,8 +70,6 @@ impl Stepper {
     pub fn on_test_end(&mut self, now: Time, name: &str, is_command: bool, failure: Option<TestFailure>) {
         let began = self.suite.running.remove(name).or(self.suite.began).unwrap_or(now);
         let round = self.suite.round;
-        // The trial run may have seen only the first test, so the length of the suite is not known.
-        self.suite.deadline = self.suite.deadline.map(|deadline| deadline.max(now + self.suite.timeout));
         self.record.tests.push(TestRun { name: name.into(), is_command, round, began, ended: now, failure });
     }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use seedstorm_oracle::history::Trace;
-use seedstorm_oracle::results::{AttemptEnd, AttemptResult, CallResults, PointResult};
+use seedstorm_oracle::results::{AttemptEnd, AttemptResult, CallResults, Gap, PointResult};
 
 use super::{Entry, Ledger, findings_of};
 use crate::calls::work::{Certainty, Check, Kind, Progress};
@@ -99,8 +99,10 @@ impl Ledger {
                 results.points[entry.planned.place.0].attempts[entry.planned.place.1] = result;
             }
             let knew_all = entry.checks.last().is_some_and(|last| last.knew_all);
-            for done in entry.checks.iter().filter(|done| done.knew_all == knew_all) {
-                done.gaps.iter().for_each(|gap| results.add_gap(gap.clone()));
+            for done in &entry.checks {
+                // A worker is refused a snapshot only once at each step.
+                let still_holds = |gap: &&Gap| done.knew_all == knew_all || matches!(gap, Gap::NoSnapshot(_));
+                done.gaps.iter().filter(still_holds).for_each(|gap| results.add_gap(gap.clone()));
             }
         }
         CallResults { tests: self.walked.tests, findings: kept.findings, unconfirmed: kept.unconfirmed, ..results }

@@ -21,6 +21,8 @@ pub(super) enum Truth {
     Violation,
     /// A violation that its further control runs contradict.
     Flaky,
+    /// A violation whose confirmation cannot be finished.
+    Aborted,
     /// A violation with a part of the suite, and nothing with all of it.
     Explained,
     /// A violation that needs the whole suite, the check of recovery, or the last pass.
@@ -58,7 +60,9 @@ fn one_of<T: Copy>(rng: &mut dyn RandomSource, all: &[T]) -> T {
 
 impl FakeSuite {
     pub(super) fn draw(seed: u64) -> Self {
-        use Truth::{Explained, Flaky, NeedsAllTests, NeedsLastPass, NeedsRecovery, Nothing, Violation, Warning};
+        use Truth::{
+            Aborted, Explained, Flaky, NeedsAllTests, NeedsLastPass, NeedsRecovery, Nothing, Violation, Warning,
+        };
         let rng = &mut RngKey::new(Seed(seed)).stream();
         let count = one_of(rng, &[1, 2, 5, 12]);
         let mut tests: Vec<_> =
@@ -66,7 +70,8 @@ impl FakeSuite {
         tests[0].0 += one_of(rng, &[1, 10, 200]);
         let failing_test = (rng.below(8) == 0).then(|| rng.below(count) as usize);
         let mut suite = Self { tests, failing_test, attempts: Vec::new(), seconds_of_seed: one_of(rng, &[1, 30, 900]) };
-        let truths = [Warning, Violation, Violation, Flaky, Explained, NeedsAllTests, NeedsRecovery, NeedsLastPass];
+        let truths =
+            [Warning, Violation, Violation, Flaky, Aborted, Explained, NeedsAllTests, NeedsRecovery, NeedsLastPass];
         let urgencies = [Urgency::NewCall, Urgency::Failed, Urgency::FailedWhenRepeated, Urgency::Tried(1)];
         let (rarely, has_history) = (one_of(rng, &[2, 6, 100]), rng.below(4) == 0);
         for route in 0..rng.below(6) as usize {
@@ -119,7 +124,7 @@ impl FakeSuite {
         Walked {
             steps: self.tests[..=test].iter().map(|(_, requests)| requests).sum(),
             tests: test as u64 + 1,
-            has_failed_test: self.failing_test == Some(test),
+            failed_tests: (self.failing_test == Some(test)).then(|| test.to_string()).into_iter().collect(),
             plan: Some(self.plan(test + 1 == self.tests.len(), test, shard)),
         }
     }
@@ -152,15 +157,17 @@ impl FakeAttempt {
         let (finding, is_thorough) = (self.finding(*rank), matches!(check, Check::Thorough { .. }));
         let is_shown = match self.truth {
             Truth::Nothing => false,
-            Truth::Warning | Truth::Violation | Truth::Flaky => true,
+            Truth::Warning | Truth::Violation | Truth::Flaky | Truth::Aborted => true,
             Truth::Explained => !knows_all,
             Truth::NeedsAllTests => knows_all,
             Truth::NeedsRecovery => *check >= Check::Recover,
             Truth::NeedsLastPass => is_thorough,
         };
         let next = (!is_thorough && self.kind != Kind::Pair).then_some(Check::Thorough { is_repetition: true });
-        let (mut conclusion, mut certainties) =
-            (Conclusion { end: AttemptEnd::Recovered, excused: 0, next, objection: None }, Vec::new());
+        let (mut conclusion, mut certainties) = (
+            Conclusion { end: AttemptEnd::Recovered, excused: 0, next, objection: None, is_aborted: false },
+            Vec::new(),
+        );
         if !is_shown {
             conclusion.next = if self.truth == Truth::NeedsRecovery { Some(Check::Recover) } else { next };
         } else if self.truth == Truth::Warning {
@@ -172,6 +179,8 @@ impl FakeAttempt {
             certainties.extend((!known.has_equal(&finding)).then_some(Certainty::Suspected));
             if *check == Check::Screen {
                 conclusion.next = Some(if certainties.is_empty() { Check::Repeat } else { Check::Confirm });
+            } else if self.truth == Truth::Aborted {
+                (conclusion.next, conclusion.is_aborted) = (None, true);
             } else if self.truth == Truth::Flaky {
                 (conclusion.end, conclusion.objection) = (AttemptEnd::Inconclusive, Some(Dismissal::Control));
             } else {
@@ -236,7 +245,8 @@ impl<'a> Command<'a> {
         }
     }
 
-    /// Gives work to the free workers, and lets the next one finish unless that is after `limit`. Returns whether one has.
+    /// Gives work to the free workers, and lets the next one finish unless that is after `limit`. Returns whether one
+    /// has.
     pub(super) fn step(&mut self, limit: u64) -> bool {
         for worker in 0..self.workers.len() {
             if self.workers[worker].is_none()

@@ -88,14 +88,15 @@ fn a_complete_search_finds_all_with_any_number_of_workers_and_shards() {
         assert_eq!((&merged.findings, CallCounts::of(&merged).missing), (&alone.findings, 0), "seed {seed}");
 
         let is_found = |it: &&FakeAttempt| match it.truth {
-            Truth::Nothing | Truth::Flaky | Truth::Explained => false,
+            Truth::Nothing | Truth::Flaky | Truth::Aborted | Truth::Explained => false,
             Truth::NeedsLastPass => it.is_in_whole && it.kind != Kind::Pair,
             _ => true,
         };
         let planted: Vec<CallFinding> = suite.attempts.iter().filter(is_found).map(|it| it.finding(0)).collect();
         let identities = |all| BTreeSet::from_iter(<[CallFinding]>::iter(all).map(CallFinding::identity));
         assert_eq!(identities(&alone.findings), identities(&planted), "seed {seed}");
-        assert!(alone.unconfirmed.is_empty() && CallCounts::of(&alone).last_pass == 0, "seed {seed}");
+        let is_aborted = suite.attempts.iter().any(|it| it.truth == Truth::Aborted);
+        assert!((alone.unconfirmed.is_empty() || is_aborted) && CallCounts::of(&alone).last_pass == 0, "seed {seed}");
     }
 }
 

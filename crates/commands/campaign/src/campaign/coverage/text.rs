@@ -130,7 +130,7 @@ impl CoverageGap {
             Self::AnyCall => words("there is no call to break", "; --faults timing needs none"),
             Self::AnyAttempt => words("the time ran out before a call was broken", "; allow more with --for"),
             Self::Unexamined { tests } => words(
-                "tests have failed in the trial run",
+                "tests have failed without any fault",
                 format!(": {}; allow more time with --for to examine them", tests.join(", ")),
             ),
             Self::Calls { points } => words("injection points that were not tried", format!(": {points}; {NO_SHARD}")),

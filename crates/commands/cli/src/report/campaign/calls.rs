@@ -155,10 +155,7 @@ fn own_coverage(scenario: &ScenarioResults) -> Option<String> {
         return Some(format!("no call to break{rest}: {}{advice}", why_no_point(calls)));
     }
     if points == 0 {
-        return Some(format!(
-            "0 injection points tried; {} ran, and reached no write route",
-            plural(calls.tests, "test")
-        ));
+        return Some(format!("0 injection points tried; {} ran", plural(calls.tests, "test")));
     }
     let tried = calls.points.iter().filter(|point| point.attempts.iter().any(|it| it.end != AttemptEnd::NotTried));
     let tried = tried.count() + calls.points.iter().filter(|point| point.attempts.is_empty()).count();
