@@ -63,6 +63,25 @@ enum Order {
     Postponed(Check, usize),
 }
 
+/// The next work of a worker.
+#[derive(Clone, Copy)]
+enum Choice {
+    Walk,
+    Seed,
+    /// The check of the entry with this index.
+    Check(Lane, Order, usize),
+}
+
+impl Choice {
+    fn lane(self) -> Option<Lane> {
+        match self {
+            Self::Walk => None,
+            Self::Seed => Some(Lane::Seeds),
+            Self::Check(lane, ..) => Some(lane),
+        }
+    }
+}
+
 /// What a worker is doing.
 struct Running {
     began: Duration,
@@ -172,44 +191,45 @@ impl Planner {
 
     /// What this worker should do next. If there is nothing, it asks again when another one has finished.
     pub(super) fn next(&mut self, worker: Worker, elapsed: Duration) -> Option<Work> {
-        let (lane, place) = self.choose(worker).filter(|_| !self.is_done())?;
-        let check =
-            lane.zip(place).and_then(|(lane, place)| Some((place.1, self.queues.get_mut(&lane)?.remove(&place)?)));
-        let attempt = check.map(|(entry, check)| (entry, check, self.ledger.knows_all()));
-        self.running.insert(worker, Running { began: elapsed, lane, attempt });
-        Some(match (lane, check) {
-            (_, Some((entry, check))) => Work::Attempt(Assignment {
-                id: self.ledger.entries[entry].planned.id,
-                check,
-                rank: self.ledger.rank(entry, check),
-                known: self.ledger.known(),
-            }),
-            (Some(_), None) => Work::Seed,
-            (None, None) => Work::Walk,
-        })
+        if self.is_done() {
+            return None;
+        }
+        let choice = self.choose(worker)?;
+        let (work, attempt) = match choice {
+            Choice::Walk => (Work::Walk, None),
+            Choice::Seed => (Work::Seed, None),
+            Choice::Check(lane, order, entry) => {
+                let check = self.queues.get_mut(&lane)?.remove(&(order, entry))?;
+                let (id, rank) = (self.ledger.entries[entry].planned.id, self.ledger.rank(entry, check));
+                let assignment = Assignment { id, check, rank, known: self.ledger.known() };
+                (Work::Attempt(assignment), Some((entry, check, self.ledger.knows_all())))
+            }
+        };
+        self.running.insert(worker, Running { began: elapsed, lane: choice.lane(), attempt });
+        Some(work)
     }
 
-    /// The order of all work, as the first comment of this file has it. The walk has no lane, and a seed no place.
-    fn choose(&self, worker: Worker) -> Option<(Option<Lane>, Option<(Order, usize)>)> {
+    /// The order of all work, as the first comment of this file has it.
+    fn choose(&self, worker: Worker) -> Option<Choice> {
         let knows_all = self.ledger.knows_all();
         let may_confirm = knows_all || self.ledger.steps() >= FEWEST_STEPS_TO_CONFIRM;
         let queue = |lane| self.queues.get(&lane).into_iter().flatten();
-        let first_in = |lane| queue(lane).next().map(|(&place, _)| (Some(lane), Some(place)));
-        let seed = (Some(Lane::Seeds), None);
+        let first_in = |lane| queue(lane).next().map(|(&(order, entry), _)| Choice::Check(lane, order, entry));
 
         if worker == SEED_WORKER && self.needs_seed_at_once() {
-            return Some(seed);
+            return Some(Choice::Seed);
         }
         let deciding = if may_confirm { self.ledger.deciding_suspects() } else { Vec::new() };
-        if let Some((&place, _)) = queue(Lane::Confirmations).find(|((_, entry), _)| deciding.contains(entry)) {
-            return Some((Some(Lane::Confirmations), Some(place)));
+        if let Some((&(order, entry), _)) = queue(Lane::Confirmations).find(|((_, entry), _)| deciding.contains(entry))
+        {
+            return Some(Choice::Check(Lane::Confirmations, order, entry));
         }
         if knows_all || worker == self.walker {
             if let Some(leading) = first_in(Lane::Leading) {
                 return Some(leading);
             }
             if !knows_all {
-                return Some((None, None));
+                return Some(Choice::Walk);
             }
         }
         // An attempt that has left its suspicion to another one waits until that is decided.
@@ -219,12 +239,12 @@ impl Planner {
             may_confirm && queue(Lane::Confirmations).next().is_some_and(|(_, &it)| it != Check::Repeat || may_repeat);
         let has_seed = worker == SEED_WORKER && self.seed.is_none_or(|end| end == SeedEnd::More);
         let shared = [
-            has_seed.then_some(seed),
+            has_seed.then_some(Choice::Seed),
             first_in(Lane::Attempts),
             first_in(Lane::Pairs),
             first_in(Lane::Confirmations).filter(|_| has_confirmation),
         ];
-        let furthest_behind = shared.into_iter().flatten().min_by_key(|(lane, _)| lane.map(|it| self.used_share(it)));
+        let furthest_behind = shared.into_iter().flatten().min_by_key(|it| it.lane().map(|lane| self.used_share(lane)));
         furthest_behind.or_else(|| first_in(Lane::Last))
     }
 
