@@ -208,6 +208,8 @@ pub(super) struct Command<'a> {
     walked: usize,
     seeds: u64,
     pub(super) events: Vec<Event>,
+    /// What the checks that have ended have shown.
+    pub(super) shown: Vec<CallFinding>,
     /// The work in the order in which it has begun.
     pub(super) order: Vec<(Option<u64>, Option<Check>)>,
 }
@@ -216,7 +218,7 @@ impl<'a> Command<'a> {
     pub(super) fn new(suite: &'a FakeSuite, workers: usize, shard: (u64, u64)) -> Self {
         let planner = Planner::new(NonZeroUsize::new(workers).expect("there is a worker"));
         let (workers, events, order) = ((0..workers).map(|_| None).collect(), Vec::new(), Vec::new());
-        Self { suite, shard, planner, now: 0, workers, walked: 0, seeds: 0, events, order }
+        Self { suite, shard, planner, now: 0, workers, walked: 0, seeds: 0, events, shown: Vec::new(), order }
     }
 
     /// Returns the seconds and the result of some work.
@@ -260,6 +262,9 @@ impl<'a> Command<'a> {
         let Some((end, worker)) = ends.min().filter(|(end, _)| *end <= limit) else { return false };
         self.now = end;
         let (_, result) = self.workers[worker].take().expect("it is busy");
+        if let WorkResult::Checked(checked) = &result {
+            self.shown.extend(checked.observations.iter().map(|it| it.finding.clone()));
+        }
         self.events.extend(self.planner.finished(worker, result, Duration::from_secs(end)));
         true
     }

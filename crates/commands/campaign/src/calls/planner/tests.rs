@@ -56,10 +56,14 @@ fn more_time_loses_no_attempt_and_no_violation() {
 }
 
 #[test]
-fn what_is_announced_is_confirmed_dismissed_or_left_unconfirmed() {
+fn each_finding_is_announced_and_then_confirmed_dismissed_or_left_unconfirmed() {
     for (seed, suite, workers) in suites() {
         let command = stopped(&suite, workers, seed);
         let results = results(&command);
+        for shown in &command.shown {
+            let is_told = |it: &Event| matches!(it, Event::Found(found, _) if found.identity() == shown.identity());
+            assert!(command.events.iter().any(is_told), "seed {seed}: {shown:?}");
+        }
         for (place, event) in command.events.iter().enumerate() {
             let Event::Found(found, certainty) = event else { continue };
             let is_dismissal =
