@@ -183,7 +183,9 @@ impl Ledger {
         }
         if let Some(conclusion) = checked.conclusion {
             self.entries[entry].checks.push(Done { knew_all, conclusion, gaps: checked.gaps });
-            if conclusion.next != Some(Check::Confirm) && !conclusion.is_aborted {
+            // A check during which the recording has ended may rely on a finding that is dismissed by now.
+            let is_decisive = !conclusion.is_aborted && knew_all == self.knows_all();
+            if is_decisive && conclusion.next != Some(Check::Confirm) {
                 events.extend(self.close(entry, knew_all, conclusion.objection));
             }
         }

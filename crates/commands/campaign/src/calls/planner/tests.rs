@@ -12,10 +12,13 @@ use crate::campaign::call_summary::{CallCounts, Incomplete, merge};
 
 const ALONE: (u64, u64) = (0, 1);
 
+/// A seed in which a confirmation ends after the recording, and after the finding that it has relied on is dismissed.
+const RARE: u64 = 39_717;
+
 /// `SEEDSTORM_TEST_SCALE=100` checks 100,000.
 fn suites() -> impl Iterator<Item = (u64, FakeSuite, usize)> {
     let scale: u64 = std::env::var("SEEDSTORM_TEST_SCALE").map_or(1, |scale| scale.parse().unwrap());
-    (0..1_000 * scale).map(|seed| (seed, FakeSuite::draw(seed), [1, 1, 2, 2, 3, 4, 8][seed as usize % 7]))
+    (0..1_000 * scale).chain([RARE]).map(|seed| (seed, FakeSuite::draw(seed), [1, 1, 2, 2, 3, 4, 8][seed as usize % 7]))
 }
 
 fn results(command: &Command<'_>) -> CallResults {
