@@ -9,6 +9,7 @@ use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::{Digest, Seed, Seeds};
 use seedstorm_built_in::BUILT_IN;
 use seedstorm_campaign::campaign::Job;
+use seedstorm_kernel::activity;
 use seedstorm_kernel::runner::{FirstDifference, RunOptions, RunResult, Runner};
 use seedstorm_kernel::scenario::{Document, ProtocolSchema, Scenario, ScenarioError};
 use seedstorm_kernel::sim::{Ending, Outcome};
@@ -56,6 +57,8 @@ pub(super) struct FakeSuite {
     pub(super) clock: FakeClock,
     fails: fn(&FaultPlan) -> bool,
     passed: Outcome,
+    /// If its trial run never ends: the results of the tests that end in it, and the seconds that these take.
+    pub(super) endless_trial: Option<(&'static [bool], u64)>,
 }
 
 impl FakeSuite {
@@ -64,7 +67,8 @@ impl FakeSuite {
         let job = Job::new(BUILT_IN, document.unwrap()).unwrap();
         let (scenario, plan) = job.prepare(Seed(0)).unwrap();
         let passed = job.runner.run(&scenario, plan, RunOptions::default()).unwrap().outcome;
-        Self { clock: FakeClock::new(), fails, passed: Outcome { properties: Vec::new(), empty: None, ..passed } }
+        let passed = Outcome { properties: Vec::new(), empty: None, ..passed };
+        Self { clock: FakeClock::new(), fails, passed, endless_trial: None }
     }
 }
 
@@ -91,6 +95,18 @@ impl Runner for FakeSuite {
 
     fn check(&self, _: &Scenario) -> Result<(), ScenarioError> {
         Ok(())
+    }
+
+    fn complete(&self, _: &mut Scenario, _: &Value) -> Result<bool, ScenarioError> {
+        let Some((tests, seconds)) = self.endless_trial else { return Ok(false) };
+        for (number, &has_passed) in tests.iter().enumerate() {
+            activity::note_test(&format!("test{number}"), has_passed);
+        }
+        self.clock.pass(seconds);
+        while !activity::is_cancelled() {
+            std::thread::yield_now();
+        }
+        Err(ScenarioError::new("", "the run was interrupted"))
     }
 
     fn params(&self, _: &Scenario) -> Result<Value, ScenarioError> {

@@ -84,6 +84,9 @@ impl Ledger {
     pub(in crate::calls) fn results(&self) -> CallResults {
         let (kept, plan) = (findings_of(self.open()), self.walked.plan.as_ref());
         let mut results = plan.map(|plan| plan.results.clone()).unwrap_or_default();
+        if plan.is_none() && !self.failed_tests().is_empty() {
+            results.add_gap(Gap::FailingTests(self.failed_tests().iter().cloned().collect()));
+        }
         let mut places: BTreeMap<_, usize> = results.points.iter().map(key_of).zip(0..).collect();
         for (index, entry) in self.entries.iter().enumerate() {
             let result = self.result_of(index, &kept);

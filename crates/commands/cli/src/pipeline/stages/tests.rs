@@ -109,6 +109,8 @@ struct Setup {
     fail_fast: bool,
     accepted: Option<&'static str>,
     interrupts_at: Option<&'static str>,
+    /// The results of the tests that end in a trial run which takes all of the time.
+    endless_trial: Option<&'static [bool]>,
 }
 
 const PASSING: Setup = Setup {
@@ -118,6 +120,7 @@ const PASSING: Setup = Setup {
     fail_fast: false,
     accepted: None,
     interrupts_at: None,
+    endless_trial: None,
 };
 const VIOLATING: Setup = Setup { enumerate: enumerate::<1, 5>, ..PASSING };
 
@@ -131,7 +134,8 @@ struct Ran {
 
 impl Setup {
     fn run(self) -> Ran {
-        let (folder, suite) = (TempDir::new().unwrap(), FakeSuite::new(self.fails));
+        let (folder, mut suite) = (TempDir::new().unwrap(), FakeSuite::new(self.fails));
+        suite.endless_trial = self.endless_trial.map(|tests| (tests, self.seconds));
         let (compose, out) = (folder.path().join("compose.yaml"), folder.path().join("out"));
         std::fs::write(&compose, COMPOSE).unwrap();
         let mut document = shipped::load(&compose).unwrap();
@@ -194,6 +198,15 @@ fn it_is_vacuous_if_the_time_runs_out_before_a_call_is_broken() {
     let ran = Setup { enumerate: enumerate::<999, 0>, ..PASSING }.run();
     ran.assert(CampaignVerdict::Vacuous, "VACUOUS: no violation so far, but the time ran out before a call");
     assert!(!ran.report.contains("--shard") && ran.seconds <= 300, "{}", ran.report);
+}
+
+#[test]
+fn a_limit_that_cancels_the_trial_run_passes_only_a_long_suite_without_calls_or_failures() {
+    let run = |seconds, tests| Setup { seconds, endless_trial: Some(tests), ..PASSING }.run();
+    run(100, &[true, true]).assert(CampaignVerdict::Incomplete, "so timing was not tested");
+    run(10, &[true, true]).assert(CampaignVerdict::Vacuous, "the time ran out before a call was broken");
+    run(100, &[]).assert(CampaignVerdict::Vacuous, "the time ran out before a call was broken");
+    run(100, &[true, false, true]).assert(CampaignVerdict::Vacuous, "without any fault: test1");
 }
 
 #[test]
