@@ -127,7 +127,7 @@ mod tests {
         assert_eq!(compared(run), ["a#"]);
         assert_eq!(compared(&format!("{run}; api>db INSERT INTO a")), ["a"]);
         assert_eq!(compared(&format!("{run}; idle; w>db DELETE FROM a")), [""; 0]);
-        let upsert = reference(&format!("{run}; idle; w>db INSERT INTO a (hits) ON CONFLICT DO UPDATE"));
+        let upsert = reference(&format!("{run}; idle; w>db INSERT INTO a (hits) ON CONFLICT DO UPDATE a"));
         assert!(upsert.tables.changed_by(&[&upsert.record.steps[0]], false)[0].ignored.contains(&"hits".to_owned()));
     }
 }
