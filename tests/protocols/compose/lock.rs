@@ -215,6 +215,8 @@ impl LockService {
             (Op::Release(_), kv::Reply::Answer(_)) => io.reply(id, Reply::NotHeld),
             (_, kv::Reply::Redirect(to)) => io.reply(id, Reply::Redirect(to)),
             (_, kv::Reply::Busy | kv::Reply::Refused(_)) => io.reply(id, Reply::Busy),
+            // The client's operation times out, so its outcome is unknown too.
+            _ => {}
         }
     }
 
