@@ -43,6 +43,8 @@ pub enum Order {
     WatchOpenings,
     /// The same, and lets the proxy see the connections on the machine's loopback.
     RouteLoopback,
+    /// Makes a machine report [`Event::WroteSqlite`].
+    WatchSqlite,
     /// Kills the program, and starts it again.
     Restart,
     /// Stops all programs and their monotonic clock. The sockets go on.
@@ -170,4 +172,6 @@ pub enum Event {
     TestProgress(Vec<TestProgress>),
     /// Processes have begun to open these connections. It is reported only after [`Order::WatchOpenings`].
     Opened(Vec<Opening>),
+    /// A program has written to a database of SQLite in this turn. It is reported only after [`Order::WatchSqlite`].
+    WroteSqlite,
 }

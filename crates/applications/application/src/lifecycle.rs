@@ -201,6 +201,7 @@ impl Lifecycle {
                 self.agenda.report.has_requests |= openings.iter().any(|it| !it.servers.is_empty());
                 return self.requests.proxy.iter_mut().for_each(|it| it.note_openings(openings));
             }
+            Event::WroteSqlite => return self.stepped.iter_mut().for_each(|it| it.stepper.on_sqlite_write(node)),
             Event::StopFaults(span) => self.faults.stop_for(*span, &mut self.agenda),
             Event::PauseFaults(true) => self.faults.pause(node, &mut self.agenda),
             Event::PauseFaults(false) => self.faults.unpause(node),

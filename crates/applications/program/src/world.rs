@@ -76,6 +76,8 @@ pub(crate) struct NodeWorld {
     pub(crate) changes: Vec<(Change, Option<u64>)>,
     /// How many changes there have been since the boot.
     file_changes: u64,
+    /// Whether the lifecycle wants to know of writes to SQLite.
+    pub(crate) watches_sqlite: bool,
     /// The results of syncs.
     synced: BTreeMap<u64, i32>,
     syncs: u64,
@@ -134,6 +136,7 @@ impl NodeWorld {
             shared_sockets: BoundSockets::default(),
             changes: Vec::new(),
             file_changes: 0,
+            watches_sqlite: false,
             synced: BTreeMap::new(),
             syncs: 0,
             faults: ActiveFaults::default(),

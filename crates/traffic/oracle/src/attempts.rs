@@ -21,7 +21,10 @@ use crate::points::{Occurrence, Point, points};
 use crate::record::{Step, StepCall, is_http, is_mutating};
 use crate::reference::{Reference, is_sql};
 use crate::results::{AttemptEnd, AttemptResult, CallResults, Injection, PointResult};
+use crate::write_routes::write_routes;
 use order::Pass;
+pub(crate) use pairs::may_race;
+pub use scripts::Plan;
 use scripts::{Race, later_reads};
 
 /// At one in this many points, all later tests run in the last pass if the application hides the fault.
@@ -78,7 +81,13 @@ impl Schedule {
         let earlier = attempts.iter().filter(|it| it.fault == fault).count();
         let key = content_hash(&([route, status, caller, callee, name], is_empty, fault.name(), earlier));
         let (place, (is_thorough, shard_key, race, signal)) = ((point, attempts.len()), Default::default());
-        attempts.push(AttemptResult { fault, end: AttemptEnd::NotTried, excused: 0, awaits_last_pass: false });
+        attempts.push(AttemptResult {
+            fault,
+            end: AttemptEnd::NotTried,
+            excused: 0,
+            awaits_last_pass: false,
+            blind_spot: None,
+        });
         self.attempts.push(Attempt { place, step, fault, call, nth, pass, is_thorough, key, shard_key, race, signal });
         self.attempts.last_mut().expect("it has just been added")
     }
@@ -215,7 +224,7 @@ pub fn attempts(reference: &Reference, services: &dyn Services) -> (Vec<Attempt>
     let mut schedule = Schedule { points: points.iter().map(Point::result).collect(), ..Schedule::default() };
     // For each route and link, the point that is likeliest to hold a resource when it fails.
     let mut leaks = BTreeMap::new();
-    // The same for each route's last call, before which a request may have taken a further resource.
+    // The same for the last call of each route and of its background work, which may have taken a further resource.
     let mut last_calls = BTreeMap::new();
     for (place, point) in points.iter().enumerate() {
         let is_sent_in_step = |at: &Occurrence<'_>| at.call.seen.id > at.step.request.id;
@@ -235,7 +244,9 @@ pub fn attempts(reference: &Reference, services: &dyn Services) -> (Vec<Attempt>
             let order = (!point.does_work, !best.call.is_background, place);
             let known = leaks.entry((point.route, &point.key.caller, &point.key.callee)).or_insert(order);
             *known = order.min(*known);
-            last_calls.extend((!best.call.is_background).then_some((point.route, place)));
+            if !best.call.is_background || point.does_work {
+                last_calls.insert((point.route, best.call.is_background), place);
+            }
         }
     }
     let firsts: Vec<usize> = leaks.into_values().map(|(.., place)| place).collect();
@@ -253,7 +264,9 @@ pub fn attempts(reference: &Reference, services: &dyn Services) -> (Vec<Attempt>
     let Schedule { attempts, points } = schedule;
     let unread_routes = reference.unread_routes();
     let tests = reference.tests() as u64;
-    let mut results = CallResults { has_reference: true, tests, points, unread_routes, ..CallResults::default() };
+    let write_routes = write_routes(reference);
+    let mut results =
+        CallResults { has_reference: true, tests, points, unread_routes, write_routes, ..CallResults::default() };
     reference.gaps(!attempts.is_empty()).into_iter().for_each(|gap| results.add_gap(gap));
     (attempts, results)
 }
@@ -324,7 +337,9 @@ impl Attempt {
         };
         let (route, usual) = (step.route().clone(), reference.usual(self.step));
         let (nth, test) = (step.nth, step.in_test.clone());
-        let followed_by = later_reads(reference, self.step).take((self.fault == Injection::LateReplica).into()).next();
+        let has_read = self.fault == Injection::LateReplica
+            || self.fault == Injection::Delay && timing::writes_to_cache(reference, step);
+        let followed_by = later_reads(reference, self.step).next().filter(|_| has_read);
         Experiment {
             route,
             nth,

@@ -9,6 +9,7 @@ use crate::experiment::{Course, Experiment, Pair, Procedure, Usual, UsualWrite};
 use crate::record::{Played, Record, SeenError, Step, StepCall, TestRun, is_part_of};
 use crate::results::Injection;
 use crate::script::{Expected, Script};
+use crate::success::Said;
 
 /// An experiment whose fault has struck, with its record.
 #[derive(Clone, Copy)]
@@ -35,9 +36,7 @@ impl<'a> Comparison<'a> {
     /// Whether the step has got the same answer as without the fault.
     #[must_use]
     pub fn has_usual_answer(self) -> bool {
-        self.answer() == self.usual.answer
-            && self.usual.outline.is_none_or(|outline| outline == self.step.content.outline)
-            && !self.step.content.form.iter().zip(&self.usual.form).any(|(now, usual)| now.admits_more_than(usual))
+        self.step.said().is_like(&self.usual.said())
     }
 
     /// Whether the step has told the test that its change was made.
@@ -71,14 +70,20 @@ impl<'a> Comparison<'a> {
         self.record.steps.iter().filter(|step| step.request.origin != Origin::Program)
     }
 
-    /// The result of the request and its copy, whether they were sent together or in sequence.
+    /// The answers to the request and its copy, whether they were sent together or in sequence.
+    pub(crate) fn said_twice(self) -> Option<[Said; 2]> {
+        let duplicate = self.step.duplicate.as_ref().map(|(_, said)| said.clone().unwrap_or_default());
+        Some([self.step.said(), duplicate.or_else(|| self.copies().next().map(Step::said))?])
+    }
+
+    /// The result of these two.
     #[must_use]
     pub fn pair(self) -> Option<Pair> {
-        let second = self.step.duplicate.map(|(_, answer)| answer).or_else(|| Some(self.copies().next()?.answer))?;
-        let (first, second) = (self.answer(), second.unwrap_or_default());
+        let [first, second] = self.said_twice()?.map(|said| said.answer);
         let writes = self.copies().chain([self.step]).flat_map(|step| step.activity.writes(&self.usual.bookkeeping));
-        let inserts = writes.filter(|it| it.write.kind == WriteKind::Insert).count();
-        Some(Pair { answers: [first.min(second), first.max(second)], inserts })
+        let inserts =
+            writes.filter(|it| it.write.kind == WriteKind::Insert && !self.usual.logs.contains(&it.write.shape));
+        Some(Pair { answers: [first.min(second), first.max(second)], inserts: inserts.count() })
     }
 
     /// Whether a call was made after the fault on the link that it has broken, and has succeeded.
@@ -183,8 +188,9 @@ impl<'a> Comparison<'a> {
     /// What its script has shown, the values of the compared cells, and what these may be.
     pub(crate) fn outcome(self) -> Option<(&'a Played, Vec<String>, &'a Expected)> {
         let (played, expected) = (self.record.played.as_ref()?, self.experiment.script()?.expected.as_ref()?);
-        let values = played.state.values_of(&expected.cells)?;
-        let is_whole = expected.allowed.iter().all(|control| control.values.len() == values.len());
+        let values = played.state.values_of(expected)?;
+        let is_whole =
+            expected.allowed.iter().chain(&expected.alone).all(|control| control.values.len() == values.len());
         (is_whole && expected.observed.as_ref().is_none_or(|it| *it == values)).then_some((played, values, expected))
     }
 

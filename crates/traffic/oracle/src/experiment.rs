@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::results::{Injection, Rule};
 use crate::script::{Request, Script};
+use crate::success::Said;
 
 /// How long the application gets to recover from a fault.
 pub const FULL_FREEZE: Span = Span::secs(300);
@@ -58,7 +59,7 @@ pub struct Experiment {
     pub freeze: Span,
     /// What follows the fault.
     pub procedure: Procedure,
-    /// A request that is sent once after the answer, while the replicas are late.
+    /// A request that is sent once: after the answer while the replicas are late, or while a commit is held.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub followed_by: Option<Request>,
     /// The rule whose finding makes the run fail.
@@ -155,6 +156,9 @@ pub struct Usual {
     pub in_sequence: Option<Pair>,
     /// The statements that reads or timers commit too.
     pub bookkeeping: Vec<Arc<str>>,
+    /// Its INSERTs that only add to a log.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub logs: Vec<Arc<str>>,
     /// The services that exit.
     pub exiting_services: Vec<Arc<str>>,
     /// The tests that fail.
@@ -190,7 +194,7 @@ pub struct UsualWrite {
 pub struct Pair {
     /// Their answers, in ascending order.
     pub answers: [Answer; 2],
-    /// How many INSERTs they have committed together.
+    /// How many INSERTs they have committed together, without those into logs.
     pub inserts: usize,
 }
 
@@ -216,6 +220,12 @@ impl Experiment {
     /// Whether the command may run again without a suspicion.
     pub(crate) fn may_rerun(&self) -> bool {
         self.usual.may_rerun && !self.is_brief()
+    }
+}
+
+impl Usual {
+    pub(crate) fn said(&self) -> Said {
+        Said { answer: self.answer, outline: self.outline, form: self.form.clone() }
     }
 }
 

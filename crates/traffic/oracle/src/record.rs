@@ -13,6 +13,7 @@ use seedstorm_wire::{
 use crate::experiment::{Course, InTest};
 use crate::rows::State;
 use crate::script::Request;
+use crate::success::Said;
 
 /// How long services must be quiet for a step to have settled.
 pub(crate) const QUIET: Span = Span::ms(30);
@@ -44,6 +45,8 @@ pub(crate) struct StepCall {
     pub(crate) has_committed: bool,
     /// Whether it has committed a statement whose effect is not visible.
     pub(crate) may_have_written: bool,
+    /// Whether it has such a statement itself.
+    pub(crate) is_opaque: bool,
     pub(crate) is_in_transaction: bool,
     /// Whether it has ended after the answer of its step.
     pub(crate) is_background: bool,
@@ -51,6 +54,7 @@ pub(crate) struct StepCall {
     pub(crate) tables: Vec<TableUse>,
     pub(crate) error: Option<SqlError>,
     pub(crate) created: Option<Created>,
+    pub(crate) idempotency_key: Option<u64>,
 }
 
 /// A write that has taken effect.
@@ -87,7 +91,7 @@ pub(crate) struct Step {
     pub(crate) content: Content,
     pub(crate) answered_at: Time,
     /// The copy that a `duplicate` fault has sent meanwhile, and its answer.
-    pub(crate) duplicate: Option<(CallId, Option<Answer>)>,
+    pub(crate) duplicate: Option<(CallId, Option<Said>)>,
     pub(crate) is_overlapped: bool,
     /// Whether other work in the process of its server could be taken for its own.
     pub(crate) is_ambiguous: bool,
@@ -97,6 +101,8 @@ pub(crate) struct Step {
     pub(crate) is_shortened: bool,
     /// Whether the test has then queried a database itself.
     pub(crate) is_read_directly: bool,
+    /// A service that has written to a database of SQLite before the answer.
+    pub(crate) sqlite_writer: Option<NodeId>,
     pub(crate) activity: Activity,
 }
 
@@ -166,7 +172,10 @@ pub(crate) struct Strikes {
 #[derive(Clone, Debug, Default)]
 pub struct Played {
     /// The answers to the requests that were sent.
-    pub(crate) answers: Vec<Answer>,
+    pub(crate) said: Vec<Said>,
+    pub(crate) has_idempotency_key: bool,
+    /// Each table that was changed, and whether old rows got new values.
+    pub(crate) written: BTreeMap<String, bool>,
     /// For each call, the position of the request for which it seems to have been made.
     pub(crate) senders: BTreeMap<CallId, usize>,
     pub(crate) state: State,
@@ -220,6 +229,7 @@ pub(crate) fn is_part_of(test: &str, parent: &str) -> bool {
 impl Activity {
     pub(crate) fn add(&mut self, ended: Time, seen: SeenCall, reply: Reply, is_background: bool) {
         let Reply { answer, is_empty, writes, may_have_written, is_in_transaction, tables, error, created, .. } = reply;
+        let Reply { is_opaque, idempotency_key, .. } = reply;
         let has_committed = !writes.is_empty();
         self.add_writes(seen.caller, writes, is_background);
         if self.calls.len() < MOST_CALLS {
@@ -229,12 +239,14 @@ impl Activity {
                 is_empty,
                 has_committed,
                 may_have_written,
+                is_opaque,
                 is_in_transaction,
                 is_background,
                 ended,
                 tables,
                 error,
                 created,
+                idempotency_key,
             });
         }
     }
@@ -249,13 +261,39 @@ impl Activity {
     }
 }
 
+impl Played {
+    pub(crate) fn answers(&self) -> Vec<Answer> {
+        self.said.iter().map(|said| said.answer).collect()
+    }
+}
+
+impl StepCall {
+    /// Whether making it again has a further effect outside of SQL, as with a push or a POST.
+    pub(crate) fn is_counted(&self) -> bool {
+        let what = &self.seen.call;
+        let is_repeatable = ["PUT ", "DELETE "].iter().any(|method| what.shape.starts_with(method));
+        let is_post = is_http(&self.seen) && what.kind == CallKind::Write && !is_repeatable;
+        // Nobody may be listening to a message.
+        let has_worked = self.answer.is_success() && (!self.is_empty || what.kind == CallKind::Publish);
+        has_worked && (is_post || matches!(what.kind, CallKind::Push | CallKind::Publish))
+    }
+}
+
 impl Step {
+    pub(crate) fn said(&self) -> Said {
+        Said::new(self.answer.unwrap_or_default(), &self.content)
+    }
+
     pub(crate) fn route(&self) -> &Arc<str> {
         &self.request.call.shape
     }
 
     pub(crate) fn is_mutating(&self) -> bool {
         is_mutating(self.request.call.kind)
+    }
+
+    pub(crate) fn is_delete(&self) -> bool {
+        self.route().starts_with("DELETE ")
     }
 
     pub(crate) fn has_succeeded(&self) -> bool {
@@ -297,7 +335,7 @@ impl Step {
     }
 
     pub(crate) fn is_answered(&self) -> bool {
-        self.answer.is_some() && self.duplicate.is_none_or(|(_, answer)| answer.is_some())
+        self.answer.is_some() && self.duplicate.as_ref().is_none_or(|(_, said)| said.is_some())
     }
 
     /// Whether a call has ended well after the answer.

@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use seedstorm_wire::{Answer, CallKind, Protocol, WriteKind};
+use seedstorm_wire::{Answer, CallKind, Protocol, TableUse, WriteKind};
 
 use crate::experiment::{Usual, UsualWrite};
 use crate::names::RouteNames;
 use crate::record::{Commit, PATIENCE, Record, Step, StepCall, is_http};
 use crate::results::Gap;
-use crate::tables::Tables;
+use crate::tables::{Tables, written_by};
 
 /// A suite with at most this many steps is run again after each fault.
 const SHORT_SUITE: usize = 25;
@@ -182,6 +182,13 @@ impl Reference {
         steps.iter().take_while(|other| other.shares_test_with(&steps[0]))
     }
 
+    /// The steps of its test that are near this one. Those that follow it come first.
+    pub(crate) fn steps_around(&self, index: usize) -> impl Iterator<Item = &Step> {
+        let steps = &self.record.steps;
+        let earlier = steps[..index].iter().rev().take_while(move |other| other.shares_test_with(&steps[index]));
+        self.later_steps(index).chain(earlier.take(READ_WITHIN))
+    }
+
     /// The steps that soon follow this one in its test.
     pub(crate) fn later_steps(&self, index: usize) -> impl Iterator<Item = &Step> {
         self.of_same_tests(index).take(READ_WITHIN).skip(1)
@@ -217,6 +224,13 @@ impl Reference {
         writes
     }
 
+    /// The INSERTs of a step that only add to a log.
+    fn logs_of(&self, step: &Step) -> Vec<Arc<str>> {
+        let is_log = |it: &TableUse| it.write == Some(WriteKind::Insert) && self.tables.is_log(&[step], &it.table);
+        let adds_to_log = |call: &&StepCall| written_by(call).next().is_some() && written_by(call).all(is_log);
+        distinct(step.activity.calls.iter().filter(adds_to_log).map(|call| &call.seen.call.shape))
+    }
+
     pub(crate) fn usual(&self, index: usize) -> Usual {
         let step = &self.record.steps[index];
         let pushing = self.of_same_tests(index).take(if self.is_in_process() { usize::MAX } else { 1 });
@@ -233,6 +247,7 @@ impl Reference {
             aliases: self.routes.aliases(step.route()),
             family: self.routes.family(step.route()),
             writes: self.writes_of(step),
+            logs: self.logs_of(step),
             has_background_work: self.has_background_work(step),
             repeats_push: pushes.any(|push| writes.iter().filter(|other| ***other == push.write).count() > 1),
             repeats_post: posts.iter().collect::<BTreeSet<_>>().len() < posts.len(),
@@ -286,6 +301,8 @@ impl Reference {
     pub(crate) fn gaps(&self, has_points: bool) -> Vec<Gap> {
         let names = &self.record.names;
         let mut gaps = Vec::new();
+        let writers = self.record.steps.iter().filter(|step| step.is_mutating()).filter_map(|step| step.sqlite_writer);
+        gaps.extend(distinct(writers.map(|node| names.of(node))).iter().map(|name| Gap::Sqlite(name.to_string())));
         if self.is_in_process() {
             gaps.push(Gap::InProcess);
         } else if !has_points {

@@ -1,10 +1,12 @@
 //! What an enumeration of calls has found, and what it has covered.
 
 mod gap;
+mod judgement;
 
 use serde::{Deserialize, Serialize};
 
-pub use gap::Gap;
+pub use gap::{Gap, some_of};
+pub use judgement::{Unjudged, WriteRoute};
 
 /// A rule that judges a run with a broken call. Reports list findings in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -20,7 +22,7 @@ pub enum Rule {
     DoubleWrite,
     /// Two equal requests both succeed at the same time, although only one does in sequence.
     RequestRace,
-    /// Two requests succeed at the same time, and leave data that neither of their orders gives.
+    /// Two requests run at the same time, and their result is that of neither order.
     LostUpdate,
     /// After a request has failed halfway, sending it again does not work, or applies a change twice.
     StuckRetry,
@@ -38,13 +40,15 @@ pub enum Rule {
     RaceLosesWrite,
     /// A request fails only if another one runs at the same time.
     RaceError,
+    /// A race or a retry gives an unusual result, but the difference is usually harmless.
+    MinorDifference,
     /// Only some writes of a request are committed.
     PartialWrite,
 }
 
 impl Rule {
     /// All rules.
-    pub const ALL: [Self; 15] = [
+    pub const ALL: [Self; 16] = [
         Self::FalseSuccess,
         Self::LostWork,
         Self::NoRecovery,
@@ -59,6 +63,7 @@ impl Rule {
         Self::WrongStatus,
         Self::RaceLosesWrite,
         Self::RaceError,
+        Self::MinorDifference,
         Self::PartialWrite,
     ];
 
@@ -80,6 +85,7 @@ impl Rule {
             Self::WrongStatus => "wrong_status",
             Self::RaceLosesWrite => "race_loses_write",
             Self::RaceError => "race_error",
+            Self::MinorDifference => "minor_difference",
             Self::PartialWrite => "partial_write",
         }
     }
@@ -89,6 +95,7 @@ impl Rule {
         match self {
             Self::LostUpdate => &[Self::RequestRace, Self::RaceLosesWrite],
             Self::StuckRetry => &[Self::PartialWrite, Self::DoubleWrite, Self::NoRecovery],
+            Self::MinorDifference => &[Self::RequestRace, Self::LostUpdate, Self::StuckRetry],
             Self::RepeatedPost => &[Self::DoubleWrite, Self::FalseSuccess],
             _ => &[],
         }
@@ -201,6 +208,9 @@ pub struct AttemptResult {
     /// Whether the last pass has yet to make it, or to repeat it without shortcuts. A pair that is left counts too.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub awaits_last_pass: bool,
+    /// For a pair: why the effect of its first request was not compared.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub blind_spot: Option<Unjudged>,
 }
 
 impl AttemptResult {
@@ -278,6 +288,9 @@ pub struct Race {
     pub is_of_count: bool,
     /// The route of the request that has overtaken the finding's own.
     pub other_route: String,
+    /// The other tables that differ from an order.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub other_tables: Vec<String>,
 }
 
 /// The results of an enumeration, or of one shard of it.
@@ -297,6 +310,9 @@ pub struct CallResults {
     pub unconfirmed: Vec<CallFinding>,
     /// The mutating routes after which no test reads anything.
     pub unread_routes: Vec<String>,
+    /// The routes that are meant to change data, and whether their effects were compared.
+    #[serde(default)]
+    pub write_routes: Vec<WriteRoute>,
     /// What could not be checked, in order.
     pub gaps: Vec<Gap>,
 }
@@ -319,8 +335,9 @@ impl CallFinding {
     /// The names that accept it: one for each of its routes, and for a race also its table and its pair.
     pub fn names(&self) -> impl Iterator<Item = String> {
         let (own, route) = (self.rule.name(), &self.route);
-        let of_race = self.race.iter().flat_map(move |Race { other_route: other, .. }| {
-            [self.name(), format!("{own} {route} with {other}"), format!("{own} {other} with {route}")]
+        let of_race = self.race.iter().flat_map(move |Race { other_route: other, other_tables, .. }| {
+            let pairs = [format!("{own} {route} with {other}"), format!("{own} {other} with {route}")];
+            [self.name()].into_iter().chain(pairs).chain(other_tables.iter().map(move |it| format!("{own} {it}")))
         });
         // The older rules have paired a request only with itself. Another route may add the same duplicate, though.
         let is_older = self.race.as_ref().is_none_or(|race| race.other_route == *route || race.is_of_count);
@@ -462,19 +479,26 @@ mod tests {
     }
 
     #[test]
-    fn seven_rules_are_warnings() {
+    fn eight_rules_are_warnings() {
         let warnings: Vec<&str> = Rule::ALL.into_iter().filter(|rule| rule.is_warning()).map(Rule::name).collect();
-        let expected = "service_exit repeated_post no_answer wrong_status race_loses_write race_error partial_write";
+        let expected = "service_exit repeated_post no_answer wrong_status race_loses_write race_error minor_difference \
+                        partial_write";
         assert_eq!(warnings.join(" "), expected);
     }
 
     #[test]
     fn a_race_is_accepted_by_its_table_its_pair_or_an_older_rule_on_its_route() {
         let accepts = |other: &str, name: &str| {
-            let race = Some(Race { table: "t".into(), is_of_count: false, other_route: other.into() });
+            let race = Some(Race {
+                table: "t".into(),
+                is_of_count: false,
+                other_route: other.into(),
+                other_tables: vec!["u".into()],
+            });
             CallFinding { race, ..finding(Rule::LostUpdate, "PUT /a", "", 0) }.names().any(|it| it == name)
         };
         assert!(accepts("PUT /b", "lost_update t") && accepts("PUT /b", "lost_update PUT /b with PUT /a"));
+        assert!(accepts("PUT /b", "lost_update u"));
         assert!(accepts("PUT /a", "request_race PUT /a") && !accepts("PUT /b", "request_race PUT /a"));
     }
 

@@ -24,14 +24,17 @@ use crate::comparison::Comparison;
 use crate::experiment::{Procedure, UsualWrite};
 use crate::label::Label;
 use crate::results::{CallFinding, Injection, Rule};
-use crate::rows::{ABSENT, NULL};
+use crate::rows::{ABSENT, NULL, items};
 use crate::script::{Cell, Order, Place};
 
+pub(crate) use double_write::is_recognised_by_worker;
 pub use no_recovery::is_suspect;
 pub use stuck_retry::is_worth_retrying;
 
 /// How many statements a finding lists under one label.
 const MOST_STATEMENTS: usize = 3;
+/// How many values of new rows it shows.
+const MOST_VALUES: usize = 6;
 
 /// What a rule has found in one run. A violation still has to be confirmed.
 #[derive(Clone, Debug)]
@@ -79,11 +82,18 @@ fn describe_cell(Cell { table, place, .. }: &Cell) -> String {
         Place::Column(key, column) => format!("{table}.{column} of row {key:.60}"),
         Place::Row(key) => format!("row {key:.60} of {table}"),
         Place::Count => format!("the number of rows in {table}"),
+        Place::New(column) => format!("{table}.{column} of the new rows"),
+        Place::Calls => format!("the number of calls to {table}"),
     }
 }
 
 /// A text gets quotes, and loses its control characters and its end.
 fn describe_value(cell: &Cell, value: &str) -> String {
+    if let Place::New(column) = &cell.place {
+        let cell = Cell { place: Place::Column(String::new(), column.clone()), ..cell.clone() };
+        let values = Vec::from_iter(items(value).iter().take(MOST_VALUES).map(|it| describe_value(&cell, it)));
+        return if values.is_empty() { "nothing".to_owned() } else { values.join(" and ") };
+    }
     let is_plain =
         !matches!(cell.place, Place::Column(..)) || [NULL, ABSENT].contains(&value) || value.parse::<f64>().is_ok();
     if is_plain { value.to_owned() } else { format!("{:?}", format!("{value:.100}")) }

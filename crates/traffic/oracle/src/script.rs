@@ -1,10 +1,15 @@
 //! An experiment in which seedstorm sends requests itself, and then reads what they have left. The tests stay frozen.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use seedstorm_base::time::Span;
 use seedstorm_wire::{Answer, Table};
 use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+
+use crate::harmless::is_revision;
+use crate::success::Said;
 
 /// The most bytes of a request that is kept.
 const LONGEST_REQUEST: usize = 16 << 10;
@@ -23,6 +28,9 @@ pub struct Script {
     pub read_at: Span,
     /// What is read.
     pub reading: Reading,
+    /// The pushes and the calls to other services whose numbers are compared.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub counted_calls: Vec<Arc<str>>,
     /// What that gives without the fault.
     pub expected: Option<Expected>,
 }
@@ -76,6 +84,10 @@ pub enum Reading {
         link: [Arc<str>; 2],
         /// The tables.
         tables: Vec<ComparedTable>,
+        /// Whether they are read in the transaction of a further request, just before its first statement on this
+        /// table. Row-level security may hide all rows elsewhere.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        before_table: Option<Arc<str>>,
     },
     /// The answers to these requests.
     Answers(Vec<Request>),
@@ -97,6 +109,15 @@ pub struct ComparedTable {
     pub is_counted: bool,
     /// The columns that reads or timers change too, in lower case.
     pub ignored: Vec<String>,
+    /// Whether neither a GET nor the script's requests read it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_unread: bool,
+    /// Whether its new rows only record what has happened, as those of an audit log do.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_log: bool,
+    /// Whether a timer deletes from it, which explains any missing row.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_purged: bool,
 }
 
 /// The values that the requests change, and what the runs without a fault leave in them.
@@ -109,6 +130,15 @@ pub struct Expected {
     pub allowed: Vec<Control>,
     /// The values that a reproducer has shown. With other tests or other data, `allowed` would no longer apply.
     pub observed: Option<Vec<String>>,
+    /// For a pair: the result of each request without the other.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub alone: Vec<Control>,
+    /// For each table that gets new rows, hashes of the keys of its old ones.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub old_rows: BTreeMap<Arc<str>, Vec<u32>>,
+    /// Whether the pair deletes what it damages, so that no GET shows a difference.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_invisible: bool,
 }
 
 /// One value in what is read.
@@ -121,6 +151,9 @@ pub struct Cell {
     pub place: Place,
     /// The value before the requests.
     pub before: String,
+    /// Whether a number in it is no time, however large it is.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_number: bool,
 }
 
 /// A value of a table. Rows are named by their keys.
@@ -133,14 +166,21 @@ pub enum Place {
     Row(String),
     /// The number of rows.
     Count,
+    /// A column of all new rows. Its value is a sorted list in JSON.
+    New(Arc<str>),
+    /// How often a call is made. The call stands in place of the table.
+    Calls,
 }
 
 /// The result of a run without a fault.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Control {
     /// The answers, in the order of the requests in the script with the fault.
     pub answers: Vec<Answer>,
+    /// The same with the forms of their bodies.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub said: Vec<Said>,
     /// The value of each cell.
     pub values: Vec<String>,
 }
@@ -152,6 +192,12 @@ fn header_name(line: &str) -> String {
 fn is_credential(line: &str) -> bool {
     let name = header_name(line);
     CREDENTIALS.iter().any(|part| name.contains(part)) && !name.contains("idempoten")
+}
+
+/// Whether a request has the header `Idempotency-Key`, or a similar one.
+pub(crate) fn has_idempotency_key(request: &str) -> bool {
+    let mut headers = request.split("\r\n").skip(1).take_while(|line| !line.is_empty());
+    headers.any(|line| header_name(line).contains("idempoten"))
 }
 
 impl Request {
@@ -176,6 +222,30 @@ impl Request {
         lines.join("\r\n").into_bytes()
     }
 
+    /// Its path without the query.
+    pub(crate) fn path(&self) -> &str {
+        self.line.split([' ', '?']).nth(1).unwrap_or_default()
+    }
+
+    /// The same as if its client had read the version that the client of another request has read. That applies to
+    /// headers such as `If-Match`, and to members such as `lock_version`.
+    pub(crate) fn with_preconditions_of(mut self, other: &Self) -> Self {
+        if self.identifiers() != other.identifiers() {
+            return self;
+        }
+        for line in self.headers.iter_mut().filter(|line| header_name(line).starts_with("if-")) {
+            if let Some(theirs) = other.headers.iter().find(|it| header_name(it) == header_name(line)) {
+                line.clone_from(theirs);
+            }
+        }
+        if let [Ok(mut own), Ok(theirs)] = [&self.body, &other.body].map(|it| serde_json::from_str(it))
+            && copy_revisions(&mut own, &theirs)
+        {
+            self.body = Value::Object(own).to_string();
+        }
+        self
+    }
+
     /// The values in its path, each with the word before it, which usually names its kind.
     pub(crate) fn identifiers(&self) -> Vec<(&str, &str)> {
         let [route, path] = [&*self.route, &self.line].map(|text| text.split([' ', '?']).nth(1).unwrap_or_default());
@@ -194,7 +264,40 @@ impl Request {
     }
 }
 
+/// Returns whether a member has changed.
+fn copy_revisions(own: &mut Map<String, Value>, other: &Map<String, Value>) -> bool {
+    let mut has_changed = false;
+    for (name, value) in own {
+        match (value, other.get(name)) {
+            (Value::Object(own), Some(Value::Object(other))) => has_changed |= copy_revisions(own, other),
+            (value, Some(theirs)) if is_revision(name) && value != theirs => {
+                (*value, has_changed) = (theirs.clone(), true);
+            }
+            _ => {}
+        }
+    }
+    has_changed
+}
+
 impl Script {
+    /// The same pair with the other request first, which is the one that is held.
+    #[must_use]
+    pub fn reversed(mut self) -> Self {
+        self.sends.reverse();
+        if let Some(Expected { allowed, alone, .. }) = &mut self.expected {
+            allowed.reverse();
+            alone.reverse();
+            allowed.iter_mut().for_each(Control::reverse);
+        }
+        self
+    }
+
+    /// The compared table with this name, if rows are read.
+    pub(crate) fn table(&self, name: &str) -> Option<&ComparedTable> {
+        let Reading::Rows { tables, .. } = &self.reading else { return None };
+        tables.iter().find(|it| *it.table.name == *name)
+    }
+
     /// The requests that it has besides that of its step.
     pub(crate) fn other_requests(&mut self) -> impl Iterator<Item = &mut Request> {
         let reads = if let Reading::Answers(requests) = &mut self.reading { &mut requests[..] } else { &mut [] };
@@ -202,9 +305,27 @@ impl Script {
     }
 }
 
+impl Control {
+    pub(crate) fn reverse(&mut self) {
+        self.answers.reverse();
+        self.said.reverse();
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_request_gets_the_preconditions_of_another_for_the_same_record() {
+        let request = |id: u32, version: u32, text: &str| {
+            let body = format!(r#"{{"doc":{{"lock_version":{version},"text":"{text}"}}}}"#);
+            let text = format!("PUT /docs/{id} HTTP/1.1\r\nIf-Match: {version}\r\n\r\n{body}");
+            Request::parse(&"PUT /docs/#".into(), text.as_bytes()).unwrap()
+        };
+        assert_eq!(request(7, 2, "b").with_preconditions_of(&request(7, 1, "a")), request(7, 1, "b"));
+        assert_eq!(request(8, 2, "b").with_preconditions_of(&request(7, 1, "a")), request(8, 2, "b"));
+    }
 
     #[test]
     fn a_request_is_kept_without_credentials_and_gets_those_of_another() {

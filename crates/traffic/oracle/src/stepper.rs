@@ -20,7 +20,7 @@ use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_model::property::Violation;
 use seedstorm_proxy::{CallId, Proxy, SeenCall};
-use seedstorm_wire::WriteKind;
+use seedstorm_wire::{Answer, WriteKind};
 
 use crate::comparison::Comparison;
 use crate::experiment::{Experiment, Stepping};
@@ -202,6 +202,13 @@ impl Stepper {
         self.record.exits.push(end);
     }
 
+    /// A service has written to a database of SQLite.
+    pub fn on_sqlite_write(&mut self, node: NodeId) {
+        if let Some(step) = self.record.steps.last_mut().filter(|step| step.answer.is_none()) {
+            step.sqlite_writer = Some(node);
+        }
+    }
+
     /// Does what is due. Returns the commands for the lifecycle, and when it has to be called again at the latest.
     pub fn act(&mut self, now: Time, are_services_up: bool, proxy: &mut Proxy) -> (Vec<Command>, Option<Time>) {
         if self.stage == Stage::Done {
@@ -300,12 +307,13 @@ impl Stepper {
     fn give_up_step(&mut self, proxy: &mut Proxy) {
         let Some(step) = self.record.steps.last_mut() else { return };
         step.is_abandoned = step.answer.is_none();
-        let duplicate = step.duplicate.as_mut().map(|(id, answer)| (*id, answer));
-        for (id, answer) in duplicate.into_iter().chain([(step.request.id, &mut step.answer)]) {
-            if answer.is_none() {
-                answer.get_or_insert_default();
-                proxy.abandon(id, self.now);
-            }
+        if let Some((id, said @ None)) = &mut step.duplicate {
+            said.get_or_insert_default();
+            proxy.abandon(*id, self.now);
+        }
+        if step.is_abandoned {
+            step.answer = Some(Answer::Missing);
+            proxy.abandon(step.request.id, self.now);
         }
     }
 

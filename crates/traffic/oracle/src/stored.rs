@@ -101,6 +101,15 @@ pub fn aim(
     })
 }
 
+/// The step that makes the call of the fault. A pair may hold its other request, which comes later in the tests.
+fn held_step<'a>(reference: &'a Reference, stored: &Experiment, index: usize) -> Option<&'a Step> {
+    let mut steps = reference.record.steps[index..].iter();
+    match stored.script().and_then(|script| script.sends.first()?.other.as_ref()) {
+        Some(other) => steps.find(|step| *step.route() == other.route && step.has_succeeded()),
+        None => steps.next(),
+    }
+}
+
 fn find(reference: &Reference, stored: &Experiment, fault: &RequestFault) -> Result<(Experiment, RequestFault), Gone> {
     let (record, test) = (&reference.record, stored.test.as_ref());
     let judged = if let Procedure::Confirm(name) = &stored.procedure { name.as_ref() } else { None };
@@ -116,9 +125,9 @@ fn find(reference: &Reference, stored: &Experiment, fault: &RequestFault) -> Res
         (step.answer != Some(stored.usual.answer), in_test.unwrap_or(stored.nth.abs_diff(step.nth)))
     };
     let nearest = |is_loose: bool| {
-        let aimed = steps().filter_map(|(index, step)| match stored.procedure {
+        let aimed = steps().filter_map(|(index, _)| match stored.procedure {
             Procedure::InProcess => Some((index, fault.clone())),
-            _ => Some((index, fault_in(reference, step, fault, is_loose)?)),
+            _ => Some((index, fault_in(reference, held_step(reference, stored, index)?, fault, is_loose)?)),
         });
         aimed.min_by_key(|(index, _)| distance(&record.steps[*index]))
     };
@@ -137,14 +146,18 @@ fn find(reference: &Reference, stored: &Experiment, fault: &RequestFault) -> Res
 
 /// Replaces a stored request with the nearest one to its route, because the tests may use other identifiers now.
 fn renew(reference: &Reference, index: usize, stored: &mut Request) {
-    let steps =
-        reference.record.steps.iter().enumerate().filter(|(other, step)| *other != index && step.has_succeeded());
+    // The test may expect the other request of a pair to be refused.
+    let is_usable = |step: &Step| step.has_succeeded() || step.text.as_ref().is_some_and(|it| it.body == stored.body);
+    let steps = reference.record.steps.iter().enumerate().filter(|(other, step)| *other != index && is_usable(step));
     let texts =
         steps.filter_map(|(other, step)| Some((other, step.text.as_deref().filter(|it| it.route == stored.route)?)));
     let nearest = texts.min_by_key(|(other, text)| (text.body != stored.body, *other < index, other.abs_diff(index)));
     if let Some((_, text)) = nearest {
-        let moved = reference.record.steps[index].text.as_ref().and_then(|own| text.moved_to(own));
-        *stored = moved.unwrap_or_else(|| text.clone());
+        let own = reference.record.steps[index].text.as_deref();
+        // Two requests that have concerned different records must go on doing so.
+        let moved = own.filter(|_| text.line != stored.line).and_then(|own| text.moved_to(own));
+        let renewed = moved.unwrap_or_else(|| text.clone());
+        *stored = own.into_iter().fold(renewed, Request::with_preconditions_of);
     }
 }
 

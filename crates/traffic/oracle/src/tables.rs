@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use seedstorm_wire::{Table, TableUse, WriteKind};
 
+use crate::harmless;
 use crate::record::{Record, Step, StepCall};
 use crate::script::ComparedTable;
 
@@ -16,84 +17,182 @@ pub(crate) fn key_of(table: &Table) -> String {
     table.name.to_lowercase()
 }
 
-/// The tables that a call has changed.
+/// The tables that a call has changed for certain.
 pub(crate) fn written_by(call: &StepCall) -> impl Iterator<Item = &TableUse> {
-    call.tables.iter().filter(|it| it.write.is_some() && !call.is_empty && call.answer.is_success())
+    may_be_written_by(call).filter(|_| !call.is_empty)
+}
+
+/// The same with those that it writes inside `WITH`, whose rows the server does not count.
+pub(crate) fn may_be_written_by(call: &StepCall) -> impl Iterator<Item = &TableUse> {
+    call.tables.iter().filter(|it| it.write.is_some() && (!call.is_empty || it.is_nested) && call.answer.is_success())
+}
+
+/// The tables that a step may change before its answer. A function or a procedure may change any that it names.
+pub(crate) fn changed_in(step: &Step) -> impl Iterator<Item = &TableUse> {
+    let is_opaque = foreground(step).any(|call| call.is_opaque);
+    let named = foreground(step).filter(move |_| is_opaque).flat_map(|call| &call.tables);
+    foreground(step).flat_map(may_be_written_by).chain(named)
+}
+
+/// The part of an UPDATE before its condition, in lower case.
+fn assignments(call: &StepCall) -> String {
+    call.seen.call.shape.to_lowercase().split(" where ").next().unwrap_or_default().to_owned()
+}
+
+/// Whether an UPDATE sets several columns. Many mappers write the whole row, even if only one column has changed.
+pub(crate) fn saves_row(call: &StepCall) -> bool {
+    written_by(call).any(|it| it.write == Some(WriteKind::Update)) && assignments(call).matches(" = ").count() > 1
+}
+
+/// What a whole suite does with one table.
+#[derive(Default)]
+struct Uses {
+    /// Whether a request that only reads selects from it, or inserts or deletes there.
+    is_shown: bool,
+    is_filled_by_reads: bool,
+    /// Whether a timer inserts or deletes there, and whether it deletes. That can happen during any race.
+    is_filled_by_timers: bool,
+    is_purged: bool,
+    /// Whether a worker changes it after an answer.
+    is_queue: bool,
+    /// The words of the updates that reads and timers make, without the next one.
+    ignored: BTreeSet<String>,
+    /// The position of the first read that saves a whole row, and the words of that update.
+    saved_by_read: Option<(usize, BTreeSet<String>)>,
+    inserting_routes: BTreeSet<Arc<str>>,
 }
 
 /// What a whole suite does with its tables.
 #[derive(Default)]
 pub(crate) struct Tables {
-    /// Those from which a request that only reads selects. Nobody sees the new rows of others, such as a history.
-    shown: BTreeSet<String>,
-    /// Those in which such a request or a timer inserts or deletes, and the words of their updates.
-    filled_by_reads: BTreeSet<String>,
-    changed_by_reads: BTreeMap<String, BTreeSet<String>>,
-    /// Those from which a timer deletes. That can happen to any row during a race.
-    purged: BTreeSet<String>,
-    inserting_routes: BTreeMap<String, BTreeSet<Arc<str>>>,
+    uses: BTreeMap<String, Uses>,
+    written: BTreeSet<String>,
+}
+
+/// Whether these steps make such a use of a table.
+fn have_use(steps: &[&Step], key: &str, uses: &[Option<WriteKind>]) -> bool {
+    let mut all = steps.iter().flat_map(|step| foreground(step)).flat_map(|call| &call.tables);
+    all.any(|used| uses.contains(&used.write) && key_of(&used.table) == key)
+}
+
+/// Whether a step looks into a table before it inserts there. Some mappers read each new row back.
+fn checks_first(step: &Step, key: &str) -> bool {
+    let mut uses = foreground(step).flat_map(|call| &call.tables).filter(|used| key_of(&used.table) == key);
+    uses.next().is_some_and(|first| first.write != Some(WriteKind::Insert))
 }
 
 impl Tables {
     pub(crate) fn new(record: &Record) -> Self {
         let mut tables = Self::default();
-        record.idle.calls.iter().for_each(|call| tables.add_bookkeeping(call));
-        let deletes = record.idle.calls.iter().flat_map(written_by).filter(|it| it.write == Some(WriteKind::Delete));
-        tables.purged.extend(deletes.map(|it| key_of(&it.table)));
-        for (step, call) in record.steps.iter().flat_map(|step| foreground(step).map(move |call| (step, call))) {
-            if step.is_mutating() {
-                for used in written_by(call).filter(|it| it.write == Some(WriteKind::Insert)) {
-                    tables.inserting_routes.entry(key_of(&used.table)).or_default().insert(step.route().clone());
+        record.idle.calls.iter().for_each(|call| tables.add_bookkeeping(call, None));
+        for (index, step) in record.steps.iter().enumerate() {
+            for call in &step.activity.calls {
+                tables.written.extend(may_be_written_by(call).map(|it| key_of(&it.table)));
+                for used in written_by(call).filter(|it| call.is_background && it.write != Some(WriteKind::Insert)) {
+                    tables.of(used).is_queue = true;
                 }
-                continue;
             }
-            tables.shown.extend(call.tables.iter().filter(|it| it.write.is_none()).map(|it| key_of(&it.table)));
-            if !step.is_overlapped {
-                tables.add_bookkeeping(call);
-            }
+            foreground(step).for_each(|call| tables.add_call(index, step, call));
         }
         tables
     }
 
-    fn add_bookkeeping(&mut self, call: &StepCall) {
-        for TableUse { table, write } in written_by(call) {
-            let statement = call.seen.call.shape.to_lowercase();
-            let is_upsert = ["do update", "on duplicate key", "replace into"].iter().any(|it| statement.contains(it));
-            if *write == Some(WriteKind::Update) || is_upsert {
-                let assignments = statement.split(" where ").next().unwrap_or_default();
-                let words = assignments.split(|char| " ,.".contains(char) || is_upsert && "()".contains(char));
-                self.changed_by_reads.entry(key_of(table)).or_default().extend(words.map(str::to_owned));
+    fn of(&mut self, used: &TableUse) -> &mut Uses {
+        self.uses.entry(key_of(&used.table)).or_default()
+    }
+
+    fn add_call(&mut self, index: usize, step: &Step, call: &StepCall) {
+        if step.is_mutating() {
+            for used in written_by(call).filter(|it| it.write == Some(WriteKind::Insert)) {
+                self.of(used).inserting_routes.insert(step.route().clone());
             }
-            if *write != Some(WriteKind::Update) {
-                self.filled_by_reads.insert(key_of(table));
+            return;
+        }
+        call.tables.iter().filter(|it| it.write.is_none()).for_each(|used| self.of(used).is_shown = true);
+        if !step.is_overlapped {
+            self.add_bookkeeping(call, Some(index));
+        }
+    }
+
+    /// Adds a call of the read at this position, or of a timer.
+    fn add_bookkeeping(&mut self, call: &StepCall, read: Option<usize>) {
+        for used in written_by(call) {
+            let (uses, statement) = (self.of(used), call.seen.call.shape.to_lowercase());
+            let is_upsert = ["do update", "on duplicate key", "replace into"].iter().any(|it| statement.contains(it));
+            if used.write == Some(WriteKind::Update) || is_upsert {
+                let is_separator = |char| " ,.".contains(char) || is_upsert && "()".contains(char);
+                let words: BTreeSet<String> = assignments(call).split(is_separator).map(str::to_owned).collect();
+                match (read.filter(|_| saves_row(call)), &uses.saved_by_read) {
+                    (Some(index), None) => uses.saved_by_read = Some((index, words)),
+                    (Some(_), Some((_, known))) if *known == words => {}
+                    _ => uses.ignored.extend(words),
+                }
+            }
+            if used.write != Some(WriteKind::Update) {
+                uses.is_filled_by_reads |= read.is_some();
+                uses.is_filled_by_timers |= read.is_none();
+                uses.is_purged |= read.is_none() && used.write == Some(WriteKind::Delete);
             }
         }
     }
 
-    /// The tables that these steps change and that are worth comparing. With `counts_all`, rows are also counted in
-    /// those that the steps only insert into.
-    pub(crate) fn changed_by(&self, steps: &[&Step], counts_all: bool) -> Vec<ComparedTable> {
-        let calls = || steps.iter().flat_map(|step| foreground(step));
+    /// Whether no request writes to a name, which may thus be that of a view.
+    pub(crate) fn may_be_view(&self, table: &Table) -> bool {
+        !self.written.contains(&key_of(table))
+    }
+
+    /// The position of a read that saves whole rows of a table, and the columns that are ignored for other reasons.
+    pub(crate) fn saved_by_read(&self, table: &Table) -> Option<(usize, Vec<String>)> {
+        let uses = self.uses.get(&key_of(table))?;
+        Some((uses.saved_by_read.as_ref()?.0, uses.ignored.iter().cloned().collect()))
+    }
+
+    /// Whether the rows that these steps insert into a table only record what has happened.
+    pub(crate) fn is_log(&self, steps: &[&Step], table: &Table) -> bool {
+        let key = key_of(table);
+        let uses = self.uses.get(&key);
+        let is_shared = uses.is_some_and(|it| it.inserting_routes.len() >= ROUTES_OF_LOG);
+        let notes_removal = steps.iter().all(|step| step.is_delete()) && !uses.is_some_and(|it| it.is_shown);
+        (is_shared || notes_removal || harmless::is_log(&table.name)) && !steps.iter().any(|it| checks_first(it, &key))
+    }
+
+    fn compared(&self, steps: &[&Step], table: &Table) -> ComparedTable {
+        let (key, unknown) = (key_of(table), Uses::default());
+        let uses = self.uses.get(&key).unwrap_or(&unknown);
+        let is_read = have_use(steps, &key, &[None, Some(WriteKind::Delete)]);
+        // A GET that inserts explains the number of rows, but no value in another row.
+        let varies = uses.inserting_routes.len() >= ROUTES_OF_LOG || uses.is_filled_by_reads;
+        ComparedTable {
+            table: table.clone(),
+            is_counted: !uses.is_filled_by_timers,
+            ignored: uses.ignored.iter().chain(uses.saved_by_read.iter().flat_map(|it| &it.1)).cloned().collect(),
+            is_unread: !uses.is_shown && !is_read,
+            is_log: varies || self.is_log(steps, table) || uses.is_queue && !(uses.is_shown && is_read),
+            is_purged: uses.is_purged,
+        }
+    }
+
+    /// The tables that these steps change.
+    pub(crate) fn changed_by(&self, steps: &[&Step]) -> Vec<ComparedTable> {
         let changed: BTreeMap<String, &Table> =
-            calls().flat_map(written_by).map(|it| (key_of(&it.table), &it.table)).collect();
-        let has = |key: &String, uses: &[Option<WriteKind>]| {
-            calls().flat_map(|call| &call.tables).any(|used| uses.contains(&used.write) && key_of(&used.table) == *key)
-        };
-        let is_looked_at = |key: &String| has(key, &[None, Some(WriteKind::Delete)]);
-        let compared = |(key, table): (String, &Table)| {
-            let is_log = self.inserting_routes.get(&key).is_some_and(|routes| routes.len() >= ROUTES_OF_LOG);
-            let ignored = self.changed_by_reads.get(&key).into_iter().flatten().cloned().collect();
-            // A GET that inserts explains the number of rows, but no value in another row.
-            let varies = is_log || self.filled_by_reads.contains(&key);
-            let is_counted = self.shown.contains(&key) && !varies && (counts_all || is_looked_at(&key));
+            steps.iter().flat_map(|step| changed_in(step)).map(|it| (key_of(&it.table), &it.table)).collect();
+        changed.into_values().map(|table| self.compared(steps, table)).collect()
+    }
+
+    /// The tables in which a user would miss the rest of a request that has failed halfway.
+    pub(crate) fn needed_from(&self, step: &Step) -> Vec<ComparedTable> {
+        let mut tables = self.changed_by(&[step]);
+        tables.retain_mut(|compared| {
+            let key = key_of(&compared.table);
+            let uses = self.uses.get(&key);
+            let is_shown = uses.is_some_and(|it| it.is_shown);
+            let varies = uses.is_some_and(|it| it.inserting_routes.len() >= ROUTES_OF_LOG || it.is_filled_by_reads);
+            compared.is_counted &= is_shown && !varies && !harmless::is_log(&key);
             // Spoolman's tests of a measurement send no GET, because each answer has the updated row.
-            let is_seen = self.shown.contains(&key) || has(&key, &[None]) && has(&key, &[Some(WriteKind::Update)]);
-            let has_old_rows = has(&key, &[Some(WriteKind::Update)]);
-            let is_compared =
-                is_seen && !self.purged.contains(&key) && (has_old_rows || !self.filled_by_reads.contains(&key));
-            is_compared.then(|| ComparedTable { table: table.clone(), is_counted, ignored })
-        };
-        changed.into_iter().filter_map(compared).collect()
+            let is_updated = have_use(&[step], &key, &[None]) && have_use(&[step], &key, &[Some(WriteKind::Update)]);
+            (is_shown || is_updated) && !compared.is_purged
+        });
+        tables
     }
 }
 
@@ -106,28 +205,47 @@ pub(crate) fn foreground(step: &Step) -> impl Iterator<Item = &StepCall> + Clone
 mod tests {
     use crate::tests::reference;
 
-    /// The tables that are compared after the first request. Those whose rows are counted have a `#`.
+    /// The tables that are compared after the first request, with their marks.
     fn compared(run: &str) -> Vec<String> {
         let reference = reference(run);
-        let tables = reference.tables.changed_by(&[&reference.record.steps[0]], false);
-        tables.iter().map(|it| format!("{}{}", it.table.name, if it.is_counted { "#" } else { "" })).collect()
+        let describe = |it: &crate::script::ComparedTable| {
+            let marks = [
+                (it.is_unread, " unread"),
+                (it.is_log, " log"),
+                (it.is_purged, " purged"),
+                (!it.is_counted, " uncounted"),
+            ];
+            marks.iter().filter(|mark| mark.0).fold(it.table.name.to_string(), |text, mark| text + mark.1)
+        };
+        reference.tables.changed_by(&[&reference.record.steps[0]]).iter().map(describe).collect()
     }
 
     #[test]
-    fn a_table_counts_if_a_read_shows_it_or_if_the_request_reads_and_updates_it() {
-        let change = "PUT /a -> 200; api>db SELECT FROM a; api>db UPDATE a; api>db SELECT FROM b; api>db INSERT INTO b";
-        assert_eq!(compared(change), ["a"]);
-        assert_eq!(compared(&format!("{change}; GET /b -> 200; api>db SELECT FROM b")), ["a", "b#"]);
-        assert_eq!(compared(&format!("{change}; GET /b -> 200; api>db SELECT FROM b; api>db INSERT INTO b")), ["a"]);
+    fn each_changed_table_is_compared_and_marked_by_its_use() {
+        let change = "PUT /a -> 200; api>db SELECT FROM a; api>db UPDATE a; api>db UPDATE b; api>db INSERT INTO audit";
+        assert_eq!(compared(change), ["a", "audit unread log", "b unread"]);
+        assert_eq!(compared(&format!("{change}; GET /b -> 200; api>db SELECT FROM b"))[2], "b");
+        assert_eq!(compared("POST /a -> 201; api>db SELECT FROM events; api>db INSERT INTO events"), ["events"]);
+        assert_eq!(compared("DELETE /a -> 200; api>db INSERT INTO bin"), ["bin unread log"]);
+        assert_eq!(compared("POST /a -> 200; api>db SELECT FROM a; api>db SELECT charge [opaque]"), ["a", "charge"]);
     }
 
     #[test]
     fn a_read_that_inserts_explains_only_the_number_of_rows() {
         let run = "PUT /a -> 200; api>db SELECT FROM a; api>db UPDATE a; GET /a -> 200; api>db SELECT FROM a";
-        assert_eq!(compared(run), ["a#"]);
-        assert_eq!(compared(&format!("{run}; api>db INSERT INTO a")), ["a"]);
-        assert_eq!(compared(&format!("{run}; idle; w>db DELETE FROM a")), [""; 0]);
+        assert_eq!(compared(run), ["a"]);
+        assert_eq!(compared(&format!("{run}; api>db INSERT INTO a")), ["a log"]);
+        assert_eq!(compared(&format!("{run}; idle; w>db DELETE FROM a")), ["a purged uncounted"]);
         let upsert = reference(&format!("{run}; idle; w>db INSERT INTO a (hits) ON CONFLICT DO UPDATE a"));
-        assert!(upsert.tables.changed_by(&[&upsert.record.steps[0]], false)[0].ignored.contains(&"hits".to_owned()));
+        assert!(upsert.tables.changed_by(&[&upsert.record.steps[0]])[0].ignored.contains(&"hits".to_owned()));
+    }
+
+    #[test]
+    fn a_retry_needs_only_the_rows_that_a_get_shows() {
+        let needed = |more: &str| {
+            let reference = reference(&format!("POST /a -> 201; api>db INSERT INTO a; api>db INSERT INTO b; {more}"));
+            reference.tables.needed_from(&reference.record.steps[0]).len()
+        };
+        assert_eq!([needed(""), needed("GET /b -> 200; api>db SELECT FROM b")], [0, 1]);
     }
 }

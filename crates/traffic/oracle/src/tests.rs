@@ -97,6 +97,10 @@ use crate::reference::Reference;
 use crate::rows::{Row, Rows, State};
 use crate::rules::{Objection, judge};
 use crate::script::{Order, Script, Send};
+use crate::success::Said;
+
+/// The call that the scripts of the tests count.
+pub(crate) const PUSH: &str = "RPUSH payouts";
 
 /// An experiment and what it has shown.
 pub(crate) struct Case {
@@ -165,9 +169,10 @@ pub(crate) fn check(without_fault: &str, with_fault: &str, expected: &str) {
 }
 
 /// The answers of a script and the rows of the table `t`, each with its key, as in `200 409 | 1 name=a, 2 name=b`.
-/// The key `_` stands for the empty one, which the values from the answer to a GET have.
+/// The key `_` stands for the empty one, which the values from the answer to a GET have. A status with `!` has an
+/// unusual body. A third part may have `pushes=2`, and `key` for an idempotency key.
 pub(crate) fn played(text: &str) -> Played {
-    let (answers, rows) = text.split_once('|').unwrap();
+    let [answers, rows, more] = [0, 1, 2].map(|index| text.split('|').nth(index).unwrap_or_default());
     let row = |text: &str| {
         let mut words = text.split_whitespace();
         let cell = |word: &str| word.split_once('=').map(|(column, value)| (column.into(), value.to_owned()));
@@ -175,8 +180,17 @@ pub(crate) fn played(text: &str) -> Played {
     };
     let by_key: BTreeMap<String, Row> = rows.split(',').filter_map(row).collect();
     let tables = [("t".into(), Rows { count: by_key.len(), by_key: Some(by_key) })].into();
-    let answers = answers.split_whitespace().map(|status| Answer::Http(status.parse().unwrap())).collect();
-    Played { answers, state: State { tables, ..State::default() }, ..Played::default() }
+    let said = |status: &str| {
+        let answer = status.trim_end_matches('!').parse().map_or(Answer::Missing, Answer::Http);
+        Said { answer, outline: Some(status.ends_with('!').into()), form: None }
+    };
+    let calls = more.split_whitespace().filter_map(|it| Some((PUSH.into(), it.strip_prefix("pushes=")?.parse().ok()?)));
+    Played {
+        said: answers.split_whitespace().map(said).collect(),
+        has_idempotency_key: more.contains("key"),
+        state: State { tables, calls: calls.collect(), ..State::default() },
+        ..Played::default()
+    }
 }
 
 /// As [`check`], for a script that sends the request of its step again. The controls are what it leaves without a
@@ -191,7 +205,7 @@ pub(crate) fn check_script(runs: [&str; 2], controls: &[&str], with_fault: &str,
         let is_late = it.sends.first().is_some_and(|send| send.at > Span::ZERO);
         Ok::<_, ()>(Some(played(controls[if is_late { 3 } else { it.sends.len() }])))
     };
-    script.expected = script.controls(&mut play).unwrap().ok();
+    script.expected = script.controls(&mut play).unwrap().ok().map(|it| it.expected);
     case.experiment = case.experiment.with_script(script);
     case.record.played = case.record.played.map(|it| Played { senders: it.senders, ..played(with_fault) });
     case.check(expected, with_fault);

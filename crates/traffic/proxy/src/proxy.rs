@@ -22,6 +22,7 @@ mod tls;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
+use std::sync::Arc;
 
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::{Span, Time};
@@ -103,6 +104,8 @@ pub struct Proxy {
     /// The callers and the callees between which the proxy waits for an SQL connection, and the one that it has got.
     wanted: Option<[NodeSet; 2]>,
     borrowed: Option<u64>,
+    /// What the statement must name at which it takes that connection.
+    wanted_table: Arc<str>,
     /// How many more SQL writes are delayed, and by how much.
     write_delays: (u32, Span),
     notices: Vec<Notice>,

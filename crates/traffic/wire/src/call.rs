@@ -53,9 +53,11 @@ pub struct Reply {
     pub writes: Vec<Write>,
     /// Whether it has committed a statement whose effect is not visible, such as the call of a function.
     pub may_have_written: bool,
+    /// Whether it has such a statement itself, committed or not.
+    pub is_opaque: bool,
     /// Whether an SQL transaction is still open after it.
     pub is_in_transaction: bool,
-    /// Whether it has pushed to a list from which the commands before it have removed.
+    /// Whether the commands around its pushes remove from their lists, so that repeating them all adds nothing.
     pub replaces_entries: bool,
     /// What it says besides its status, if that is a success of HTTP.
     pub content: Content,
@@ -63,10 +65,12 @@ pub struct Reply {
     pub tables: Vec<TableUse>,
     /// The error of an SQL server.
     pub error: Option<SqlError>,
-    /// The JSON body, if it answers an HTTP request that only reads.
+    /// The body, if it answers an HTTP request that only reads, and is JSON or a short text.
     pub body: Option<Arc<str>>,
     /// What a successful POST seems to have created.
     pub created: Option<Created>,
+    /// A hash of the idempotency key of an HTTP/1 request.
+    pub idempotency_key: Option<u64>,
 }
 
 /// The name of an SQL table, without quotes.
@@ -87,6 +91,8 @@ pub struct TableUse {
     pub table: Table,
     /// How the statement changes it, unless it only reads it there.
     pub write: Option<WriteKind>,
+    /// Whether it does so inside `WITH`, so that the server does not report how many rows have changed.
+    pub is_nested: bool,
 }
 
 /// Why an SQL server has refused a statement. Those that concurrent transactions cause come first.

@@ -6,6 +6,7 @@ use std::mem::take;
 use httparse::Status::Complete;
 use httparse::{EMPTY_HEADER, Header};
 
+use crate::digest::Digest;
 use crate::frame::Undecoded::{self, Malformed, TooLarge, Unsupported};
 use crate::frame::{Input, MAX_PENDING, Result, Side};
 use crate::message::{Message, Operation, Outcome, Request, Response, Status, Verb};
@@ -156,7 +157,10 @@ impl Http1 {
             _ => Method::Other,
         };
         self.pending.push_back((self.request.id, method));
-        self.request.operations = vec![Operation::new(Verb::Http(name.to_owned()), head.path.unwrap_or_default())];
+        let key = head.headers.iter().find(|header| header.name.to_ascii_lowercase().contains("idempoten"));
+        let idempotency_key = key.map(|header| Digest::default().with(header.value).0);
+        let operation = Operation::new(Verb::Http(name.to_owned()), head.path.unwrap_or_default());
+        self.request.operations = vec![Operation { idempotency_key, ..operation }];
         self.next[Side::Client as usize] = Part::after(head.headers, Part::Body(0))?;
         if self.pending.len() > MAX_PENDING { Err(TooLarge) } else { Ok(length) }
     }

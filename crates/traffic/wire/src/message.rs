@@ -48,6 +48,8 @@ pub struct Operation {
     pub parameters: Vec<Value>,
     /// The start of the HTTP body or of the gRPC messages.
     pub body: Vec<u8>,
+    /// A hash of the header `Idempotency-Key` or a similar one, in HTTP/1.
+    pub idempotency_key: Option<u64>,
 }
 
 /// The kind of an operation.

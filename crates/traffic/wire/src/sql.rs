@@ -29,6 +29,10 @@ pub(crate) enum Effect {
     Begin,
     Commit,
     Rollback,
+    /// `PREPARE TRANSACTION`, and the two statements that end a prepared transaction.
+    Prepare,
+    CommitPrepared,
+    RollbackPrepared,
     /// These three have the hash of the savepoint's name.
     Savepoint(u64),
     Release(u64),
@@ -123,9 +127,13 @@ fn has_conditional_insert(tokens: &[Token]) -> bool {
 
 fn effect(tokens: &[Token], dialect: Dialect) -> Effect {
     let name = || Digest::of(&tokens[tokens.len() - 1].text.to_ascii_lowercase()).0;
+    let is_second = |word: &str| tokens.get(1).is_some_and(|token| token.text.eq_ignore_ascii_case(word));
     match tokens.iter().map(Token::syntax).find(|&syntax| syntax != "(").unwrap_or_default() {
         "BEGIN" | "START" => Effect::Begin,
         "END" if dialect == Dialect::Mysql => Effect::Setup,
+        "PREPARE" if is_second("TRANSACTION") && tokens.len() == 3 => Effect::Prepare,
+        "COMMIT" if is_second("PREPARED") => Effect::CommitPrepared,
+        "ROLLBACK" if is_second("PREPARED") => Effect::RollbackPrepared,
         "COMMIT" | "END" => Effect::Commit,
         "ROLLBACK" if has_keyword(tokens, "TO") => Effect::RollbackTo(name()),
         "ROLLBACK" | "ABORT" => Effect::Rollback,

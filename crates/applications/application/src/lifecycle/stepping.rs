@@ -115,6 +115,9 @@ impl Lifecycle {
             if self.application.shared_settings().stepping.as_ref().is_some_and(|it| it.follows_loopback) {
                 stepped.test_nodes.iter().for_each(|node| self.agenda.order(node, Order::RouteLoopback));
             }
+            for service in self.application.services.iter().filter(|it| it.role == Role::Server) {
+                self.agenda.order(service.node, Order::WatchSqlite);
+            }
             self.services.restarts_all = true;
         }
     }

@@ -67,7 +67,7 @@ impl Run {
                 Order::Start => "start",
                 Order::Resume => "resume",
                 Order::ReportTests | Order::FollowTests => "report tests",
-                Order::SplitTests | Order::WatchOpenings | Order::RouteLoopback => continue,
+                Order::SplitTests | Order::WatchOpenings | Order::RouteLoopback | Order::WatchSqlite => continue,
                 Order::Restart => "restart",
                 Order::Freeze => "freeze",
                 Order::Thaw => "thaw",

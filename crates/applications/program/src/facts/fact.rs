@@ -92,6 +92,7 @@ impl NodeFact {
                 ("TestProgress", events.into_iter().map(text).collect())
             }
             Event::Opened(all) => ("Opened", all.iter().map(|it| it.processes[0].to_string()).collect()),
+            Event::WroteSqlite => ("WroteSqlite", Vec::new()),
             Event::UsesSdk => ("UsesSdk", Vec::new()),
             Event::SetupComplete => ("SetupComplete", Vec::new()),
             Event::StoreTried(result) => ("StoreTried", vec![result.is_ok().to_string()]),

@@ -2,6 +2,7 @@
 
 use std::net::Ipv4Addr;
 
+use seedstorm_application::event::Event;
 use seedstorm_base::rng::RandomSource;
 use seedstorm_base::time::Time;
 use seedstorm_machine::faults::ActiveFaults;
@@ -15,7 +16,21 @@ use super::recording::Step;
 use super::{NodeWorld, capture_loopback};
 use crate::facts::log::Source;
 
+/// The first bytes of a database of SQLite, and of its write-ahead log in both byte orders.
+const SQLITE_HEADERS: [&[u8]; 3] = [b"SQLite format 3\0", b"\x37\x7f\x06\x82", b"\x37\x7f\x06\x83"];
+
 impl NodeWorld {
+    fn report_sqlite(&mut self, change: &Change) {
+        let Change::Write { file, .. } = change else { return };
+        let Some(data) = self.files.data.get(file).filter(|_| self.watches_sqlite) else { return };
+        let mut start = [0; SQLITE_HEADERS[0].len()];
+        data.read(0, &mut start);
+        let fact = Event::WroteSqlite.into();
+        if SQLITE_HEADERS.iter().any(|header| start.starts_with(header)) && !self.log.facts.contains(&fact) {
+            self.log.facts.push(fact);
+        }
+    }
+
     /// Frees the deleted files that killed programs still had open. No program is running.
     pub(crate) fn free_orphans(&mut self) {
         let orphans: Vec<FileId> = self.files.data.keys().copied().filter(|&file| self.files.is_orphan(file)).collect();
@@ -90,6 +105,7 @@ impl World for NodeWorld {
         self.file_changes += u64::from(!matches!(change, Change::Free { .. }));
         self.files.apply(&change);
         self.faults.note(&change);
+        self.report_sqlite(&change);
         self.changes.extend(self.volumes.export(change).map(|change| (change, None)));
     }
 

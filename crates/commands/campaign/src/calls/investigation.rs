@@ -15,7 +15,7 @@ use seedstorm_model::fault::FaultEntry;
 use seedstorm_oracle::attempts::Attempt;
 use seedstorm_oracle::comparison::Comparison;
 use seedstorm_oracle::experiment::{Course, Experiment, FULL_FREEZE, Procedure, SHORT_FREEZE};
-use seedstorm_oracle::results::{AttemptEnd, CallFinding, Gap, Injection, Rule};
+use seedstorm_oracle::results::{AttemptEnd, CallFinding, Gap, Injection, Rule, Unjudged};
 use seedstorm_oracle::rules::{Objection, is_suspect, is_worth_retrying, judge};
 
 use super::Observer;
@@ -50,6 +50,9 @@ pub(super) struct Investigation<'a, 'r> {
     fault: FaultEntry,
     /// The violations that only lack their run without shortcuts.
     pending: Vec<(Experiment, Objection)>,
+    /// For a pair: why its effect is not compared, and whether its last run has shown a lost update.
+    blind_spot: Option<Unjudged>,
+    has_lost_update: bool,
 }
 
 fn objections(run: &Finished) -> Vec<Objection> {
@@ -83,11 +86,6 @@ impl<'a, 'r> Investigation<'a, 'r> {
         observer: &dyn Observer,
     ) -> Checked {
         let reference = &recording.recorded.reference;
-        let Some(attempt) = &attempt.renewed(reference) else {
-            let conclusion =
-                Conclusion { end: AttemptEnd::Recovered, excused: 0, next: None, objection: None, is_aborted: false };
-            return Checked { conclusion: Some(conclusion), ..Checked::default() };
-        };
         let first = attempt.experiment(reference);
         let brief = attempt.brief(&first).filter(|_| !matches!(work.check, Check::Thorough { .. }));
         let investigation = Investigation {
@@ -104,6 +102,8 @@ impl<'a, 'r> Investigation<'a, 'r> {
             brief,
             fault: attempt.entry(reference),
             pending: Vec::new(),
+            blind_spot: None,
+            has_lost_update: false,
         };
         investigation.conclude(memos)
     }
@@ -123,7 +123,14 @@ impl<'a, 'r> Investigation<'a, 'r> {
         };
         memos.keep(self.work.id, self.memo, self.next);
         Checked {
-            conclusion: Some(Conclusion { end, excused, next: self.next, objection: self.objection, is_aborted }),
+            conclusion: Some(Conclusion {
+                end,
+                excused,
+                next: self.next,
+                objection: self.objection,
+                is_aborted,
+                blind_spot: self.blind_spot,
+            }),
             ..self.checked
         }
     }

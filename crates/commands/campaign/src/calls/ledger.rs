@@ -7,7 +7,7 @@ mod results;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use seedstorm_oracle::results::{CallFinding, CallResults, Gap, Injection, PointResult};
+use seedstorm_oracle::results::{CallFinding, CallResults, Gap, Injection, PointResult, WriteRoute};
 
 use super::work::{Certainty, Check, Checked, Conclusion, Dismissal, Event, Kind, Observation, Plan, Planned, Walked};
 
@@ -59,6 +59,8 @@ pub(super) struct Ledger {
     records: Vec<Record>,
     /// How far the recording has got. Its plan is that of the whole suite, once there is one.
     walked: Walked,
+    /// The write routes of the latest plan.
+    write_routes: Vec<WriteRoute>,
 }
 
 impl Entry {
@@ -101,6 +103,7 @@ impl Ledger {
         self.walked.failed_tests.extend(failed_tests);
         if let Some(plan) = plan {
             self.add_plan(&plan);
+            self.write_routes.clone_from(&plan.results.write_routes);
             self.walked.plan = plan.is_whole.then_some(plan);
         }
     }

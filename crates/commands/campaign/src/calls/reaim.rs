@@ -49,7 +49,7 @@ fn with_new_controls(
         trunk.branch(0, control, entry).map(|run| run.played().cloned())
     };
     let why = |_| Halt::Failed(format!("the data after {} cannot be compared any more", experiment.route));
-    let mut expected = script.controls(&mut play)?.map_err(why)?;
+    let mut expected = script.controls(&mut play)?.map_err(why)?.expected;
     script.expected.iter().for_each(|stored| expected.keep_columns_of(stored));
     Ok(Script { expected: Some(expected), ..script.clone() })
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use seedstorm_oracle::history::Urgency;
-use seedstorm_oracle::results::{AttemptEnd, CallFinding, CallResults, Gap};
+use seedstorm_oracle::results::{AttemptEnd, CallFinding, CallResults, Gap, Unjudged};
 
 /// The number of a worker. Worker 0 is the thread of the command.
 pub(super) type Worker = usize;
@@ -148,6 +148,8 @@ pub(super) struct Conclusion {
     pub(super) objection: Option<Dismissal>,
     /// Whether a run could not be finished. That says nothing against a finding.
     pub(super) is_aborted: bool,
+    /// Why a pair has not compared the effect of its first request.
+    pub(super) blind_spot: Option<Unjudged>,
 }
 
 /// Why a finding was dismissed.

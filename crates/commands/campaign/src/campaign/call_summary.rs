@@ -139,7 +139,7 @@ pub struct CallCounts {
     pub pairs: u64,
     /// The number of those that have not been tried.
     pub pairs_left: u64,
-    /// The number of routes that may change data and make calls.
+    /// The number of routes that may change data.
     pub write_routes: u64,
     /// The number of those that have had a fault.
     pub tried_routes: u64,
@@ -154,7 +154,7 @@ impl CallCounts {
         for point in calls.points.iter().filter(|point| point.is_write && !point.attempts.is_empty()) {
             *routes.entry(&point.route).or_default() |= point.attempts.iter().any(|it| it.end != AttemptEnd::NotTried);
         }
-        counts.write_routes = routes.len() as u64;
+        counts.write_routes = routes.len().max(calls.write_routes.len()) as u64;
         counts.tried_routes = routes.values().filter(|&&is_tried| is_tried).count() as u64;
         for point in &calls.points {
             counts.remaining += u64::from(!point.is_tried());
@@ -260,6 +260,7 @@ pub(crate) fn merge(into: &mut Option<CallResults>, other: Option<CallResults>) 
     other.unconfirmed.retain(|finding| !sum.has_equal(finding));
     sum.unconfirmed.append(&mut other.unconfirmed);
     other.gaps.into_iter().for_each(|gap| sum.add_gap(gap));
+    sum.judge_routes();
     true
 }
 
@@ -306,7 +307,12 @@ mod tests {
     #[test]
     fn races_are_grouped_by_their_damage_and_list_the_other_pairs() {
         let race = |route, table: &str, rank| {
-            let race = Some(Race { table: table.into(), is_of_count: false, other_route: "PUT /x".into() });
+            let race = Some(Race {
+                table: table.into(),
+                is_of_count: false,
+                other_route: "PUT /x".into(),
+                other_tables: Vec::new(),
+            });
             CallFinding { race, ..finding(Rule::LostUpdate, route, table, rank) }
         };
         let all = [race("PUT /a", "s", 1), race("PUT /a", "t", 3), race("PUT /b", "t", 2)];

@@ -132,6 +132,11 @@ pub enum CoverageGap {
     },
     /// Only calls were to be broken, and there is none.
     AnyCall,
+    /// The tests send requests that should change data, and none of them has any effect.
+    AnyWrite {
+        /// Their routes, each with its statuses.
+        routes: Vec<String>,
+    },
     /// Calls were to be broken, but the time ran out before the first.
     AnyAttempt,
     /// Tests have failed in the trial run or the recording, and the time ran out before a seed had ended.
@@ -264,7 +269,7 @@ impl CoverageGap {
             }
             Self::Operation { .. } | Self::Verdict { .. } | Self::AnyCheck | Self::Assertion { .. } => None,
             Self::AnyCall | Self::AnyAttempt | Self::Calls { .. } | Self::Bug { .. } | Self::Workload => None,
-            Self::Served { .. } | Self::Unexamined { .. } => None,
+            Self::Served { .. } | Self::Unexamined { .. } | Self::AnyWrite { .. } => None,
         }
     }
 
@@ -274,6 +279,7 @@ impl CoverageGap {
             Self::Operation { .. } | Self::Verdict { .. } | Self::AnyCheck | Self::Assertion { .. } => true,
             Self::AnyCall | Self::AnyAttempt | Self::Unexamined { .. } | Self::Calls { .. } => true,
             Self::Connection | Self::Tests { .. } | Self::Workload | Self::Served { .. } => true,
+            Self::AnyWrite { .. } => true,
             Self::Fault { .. } => job.document.value()["faults"]["at_least_once"] == true,
             _ => false,
         }

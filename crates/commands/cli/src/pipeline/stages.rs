@@ -14,6 +14,7 @@ use seedstorm_campaign::campaign::suite::Disturbance;
 use seedstorm_campaign::campaign::{
     CampaignOutcome, CampaignVerdict, CoverageGap, Finding, Frequencies, GuidedSearch, Job, ScenarioResults,
 };
+use seedstorm_oracle::results::WriteRoute;
 
 use super::broken_calls::{self, BrokenCalls};
 use super::budget::Budget;
@@ -164,6 +165,10 @@ impl<'a> Found<'a> {
         }
         if campaign.has_only_calls() && results.calls.as_ref().is_some_and(has_no_point) {
             results.missing.push(CoverageGap::AnyCall);
+        }
+        if let Some(calls) = results.calls.as_ref().filter(|calls| calls.has_only_refused_writes()) {
+            let routes = calls.write_routes.iter().map(WriteRoute::with_statuses).collect();
+            results.missing.push(CoverageGap::AnyWrite { routes });
         }
         let has_attempt = results.calls.as_ref().is_some_and(|calls| CallCounts::of(calls).attempts > 0);
         if campaign.needs_attempt() && results.incomplete.is_some() && !has_attempt && !trial.has_passed_without_calls()

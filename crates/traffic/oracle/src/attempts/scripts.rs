@@ -1,23 +1,25 @@
 //! Writes the scripts of attempts, and adds those of pairs to the schedule.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::Span;
 use seedstorm_model::fault::FaultEntry;
-use seedstorm_proxy::{CallId, SeenCall};
+use seedstorm_proxy::SeenCall;
 use seedstorm_wire::CallKind;
 
 use super::order::Pass;
 use super::pairs::{Pair, pairs, writes_of};
 use super::{Attempt, Schedule, locate};
+use crate::controls::Probe;
 use crate::experiment::{FULL_FREEZE, SHORT_FREEZE};
 use crate::points::Point;
-use crate::record::Step;
+use crate::record::{Step, StepCall};
 use crate::reference::{Reference, is_sql};
 use crate::results::Injection;
-use crate::script::{Order, Reading, Request, Script, Send};
+use crate::script::{ComparedTable, Order, Reading, Request, Script, Send};
+use crate::tables::{foreground, key_of, may_be_written_by};
 
 /// How long after the last request of a script the reading begins, unless there is work in the background.
 const READ_AFTER: Span = Span::secs(2);
@@ -25,37 +27,107 @@ const READ_AFTER: Span = Span::secs(2);
 const LOCAL_RETRY_AFTER: Span = Span::ms(300);
 /// How many of the test's later requests read the data if its rows cannot be read.
 const MOST_READS: usize = 2;
+/// How many requests look for damage beneath a deleted resource.
+const MOST_LOOKS: usize = 6;
+/// A retry is judged after the first of these times at which the request still works without a fault. The tokens of
+/// Simple JWT last five minutes.
+const RETRY_TIMES: [Span; 3] = [FULL_FREEZE, Span::secs(200), Span::secs(120)];
 
 /// The two requests of an attempt that lets them race.
 #[derive(Clone, Debug)]
 pub(super) struct Race {
-    /// Equal scripts that differ in what they read. The second is for the case that the first can read nothing.
-    scripts: Vec<Script>,
-    /// The calls at which the first request is held, with their numbers.
-    holds: Vec<(SeenCall, u32)>,
+    /// The second request, unless it is the first again.
+    other: Option<Request>,
+    /// The calls at which the first request is held, with their numbers, and those at which the second is.
+    holds: [Vec<(SeenCall, u32)>; 2],
     /// A hash of the second request.
     pub(super) partner: u64,
-    /// The requests whose tables are compared. The first is the one that is held.
-    requests: Vec<CallId>,
+    /// The positions of the steps whose tables are compared. All pairs of one step have the same, and so can share
+    /// their controls.
+    steps: Arc<[usize]>,
+}
+
+/// The scripts of a pair, which differ only in what they read.
+#[derive(Default)]
+pub struct Plan {
+    /// The one that reads rows, if the first request writes in SQL.
+    pub rows: Option<Script>,
+    /// The same for the case that no rows can be seen outside of a request.
+    pub rows_in_request: Option<Script>,
+    /// The one that reads the answers to the test's next GETs, or else only counts calls.
+    pub answers: Option<Script>,
+    /// Whether the first request reads and writes a value outside of SQL, so that rows are not enough.
+    pub needs_answers: bool,
+    /// What has to be learnt about the tables first.
+    pub probes: Vec<Probe>,
+    /// If the pair deletes a resource: the one that reads it, and then the data around it.
+    pub after_deletion: Option<Script>,
+}
+
+fn is_read_of(reference: &Reference, index: usize, step: &Step) -> bool {
+    let is_of_server = reference.has_same_server(step, &reference.record.steps[index]);
+    is_of_server && step.request.call.kind == CallKind::Read && step.has_succeeded()
 }
 
 /// The requests with which the test of a step then reads from the same server.
 pub(super) fn later_reads(reference: &Reference, index: usize) -> impl Iterator<Item = Request> {
-    let is_read = move |step: &&Step| {
-        let is_of_server = reference.has_same_server(step, &reference.record.steps[index]);
-        is_of_server && step.request.call.kind == CallKind::Read && step.has_succeeded()
-    };
-    reference.later_steps(index).filter(is_read).filter_map(|step| step.text.as_deref().cloned())
+    let reads = reference.later_steps(index).filter(move |step| is_read_of(reference, index, step));
+    reads.filter_map(|step| step.text.as_deref().cloned())
 }
 
-/// Reads the tables that these steps change, on the connection of the first one's last SQL write.
-fn rows(reference: &Reference, steps: &[&Step], counts_all: bool) -> Option<Reading> {
-    let SeenCall { caller, callee, .. } = writes_of(reference, steps[0]).filter(|call| is_sql(call)).last()?.seen;
-    let (link, tables) = (
-        [caller, callee].map(|node| reference.record.names.of(node).clone()),
-        reference.tables.changed_by(steps, counts_all),
-    );
-    (!tables.is_empty()).then_some(Reading::Rows { link, tables })
+/// Reads these tables on the connection of a step's last SQL write.
+fn rows(reference: &Reference, step: &Step, tables: Vec<ComparedTable>, is_in_request: bool) -> Option<Reading> {
+    let write = writes_of(reference, step).filter(|call| is_sql(call)).last().filter(|_| !tables.is_empty())?;
+    let link = [write.seen.caller, write.seen.callee].map(|node| reference.record.names.of(node).clone());
+    let before_table = may_be_written_by(write).next().filter(|_| is_in_request).map(|it| it.table.name.clone());
+    Some(Reading::Rows { link, tables, before_table })
+}
+
+/// Whether a step writes a key or a path outside of SQL that it has read.
+fn updates_other_store(reference: &Reference, step: &Step) -> bool {
+    let target = |call: &StepCall| (call.seen.callee, call.seen.call.shape.rsplit(' ').next().map(str::to_owned));
+    let is_read = |call: &&StepCall| !is_sql(call) && call.seen.call.kind == CallKind::Read;
+    // A request that only removes the value uses the store as a cache.
+    let sets =
+        |call: &&StepCall| !is_sql(call) && !["DEL ", "UNLINK "].iter().any(|it| call.seen.call.shape.starts_with(it));
+    writes_of(reference, step).filter(sets).any(|write| {
+        foreground(step).filter(is_read).any(|read| read.seen.id < write.seen.id && target(read) == target(write))
+    })
+}
+
+/// The reads that save whole rows of tables which these steps update.
+fn probes(reference: &Reference, tables: &[ComparedTable]) -> Vec<Probe> {
+    let probe = |ComparedTable { table, .. }: &ComparedTable| {
+        let (index, ignored) = reference.tables.saved_by_read(table)?;
+        let read = reference.record.steps[index].text.as_deref()?.clone();
+        Some(Probe { table: table.name.clone(), read, ignored })
+    };
+    tables.iter().filter_map(probe).collect()
+}
+
+/// If one request deletes a resource that the other names: a GET of it, and the GETs nearby that read these tables.
+fn looks(reference: &Reference, index: usize, other: &Request, tables: &[ComparedTable]) -> Option<Vec<Request>> {
+    let own = reference.record.steps[index].text.as_deref()?;
+    let is_beneath = |(removal, change): &(&Request, &Request)| {
+        let Some(&(_, id)) = removal.identifiers().last() else { return false };
+        let mut words = change.body.split(|char: char| !char.is_alphanumeric() && !"-_".contains(char));
+        let is_in_path =
+            format!("{}/", change.path()).starts_with(&format!("{}/", removal.path().trim_end_matches('/')));
+        removal.line.starts_with("DELETE ") && (is_in_path || words.any(|word| word == id))
+    };
+    let (removal, _) = [(own, other), (other, own)].into_iter().find(is_beneath)?;
+    let [route, line] = [&*removal.route, &removal.line].map(|text| text.replacen("DELETE", "GET", 1));
+    let mut looks = vec![Request { route: route.into(), line, body: String::new(), ..removal.clone() }];
+    let keys: BTreeSet<String> = tables.iter().map(|it| key_of(&it.table)).collect();
+    let shows_table =
+        |step: &Step| foreground(step).flat_map(|it| &it.tables).any(|it| keys.contains(&key_of(&it.table)));
+    let reads = reference.steps_around(index).filter(|step| is_read_of(reference, index, step) && shows_table(step));
+    for text in reads.filter_map(|step| step.text.as_deref()) {
+        if looks.len() < MOST_LOOKS && looks.iter().all(|known| known.route != text.route) {
+            looks.push(text.clone());
+        }
+    }
+    Some(looks)
 }
 
 fn time_to_read(reference: &Reference, steps: &[&Step]) -> Span {
@@ -66,26 +138,20 @@ fn time_to_read(reference: &Reference, steps: &[&Step]) -> Span {
     }
 }
 
-/// The scripts of the pairs that have the same first request. They all read the same, and so can share their controls.
+/// The races of the pairs that have the same first request.
 fn races(reference: &Reference, of_step: &[Pair<'_>]) -> Vec<Race> {
-    let (index, step) = (of_step[0].index, &reference.record.steps[of_step[0].index]);
-    let steps = Vec::from_iter([step].into_iter().chain(of_step.iter().map(|pair| pair.second)));
-    let of_rows = rows(reference, &steps, false);
-    let is_shown = of_rows.is_some() || !writes_of(reference, step).all(is_sql);
-    let reads = Vec::from_iter(later_reads(reference, index).take(MOST_READS));
-    let readings =
-        Vec::from_iter(of_rows.into_iter().chain((is_shown && !reads.is_empty()).then_some(Reading::Answers(reads))));
-    let located = |call: &SeenCall| locate(reference, step, call, Injection::Overtake);
-    let race = |pair: &Pair<'_>| {
-        let sends = vec![Send::default(), Send { other: pair.other.clone(), ..Send::default() }];
-        let script =
-            Script { sends, order: Order::Overtaking, read_at: time_to_read(reference, &steps), ..Script::default() };
-        Race {
-            scripts: readings.iter().map(|reading| Script { reading: reading.clone(), ..script.clone() }).collect(),
-            holds: pair.holds.iter().map(|call| located(&call.seen)).collect(),
-            partner: content_hash(&(pair.second.request.id.0, pair.other.as_ref().map(|it| (&it.line, &it.body)))),
-            requests: steps.iter().map(|step| step.request.id).collect(),
-        }
+    let (all, index) = (&reference.record.steps, of_step[0].index);
+    let position = |pair: &Pair<'_>| all.partition_point(|it| it.began < pair.second.began)..all.len();
+    let seconds = of_step.iter().filter_map(|pair| position(pair).find(|&it| std::ptr::eq(&all[it], pair.second)));
+    let steps: Arc<[usize]> = [index].into_iter().chain(seconds).collect();
+    let located = |step: &Step, calls: &[&StepCall]| {
+        calls.iter().map(|call| locate(reference, step, &call.seen, Injection::Overtake)).collect()
+    };
+    let race = |pair: &Pair<'_>| Race {
+        other: pair.other.clone(),
+        holds: [located(&all[index], &pair.holds), located(pair.second, &pair.holds_of_second)],
+        partner: content_hash(&(pair.second.request.id.0, pair.other.as_ref().map(|it| (&it.line, &it.body)))),
+        steps: Arc::clone(&steps),
     };
     of_step.iter().map(race).collect()
 }
@@ -97,12 +163,12 @@ impl Schedule {
         points.iter().enumerate().for_each(|(place, point)| places.entry(point.route).or_default().push(place));
         let (pairs, mut all) = (pairs(reference), Vec::new());
         for of_step in pairs.chunk_by(|one, next| one.index == next.index) {
-            all.extend(of_step.iter().zip(races(reference, of_step)).filter(|(_, race)| !race.scripts.is_empty()));
+            all.extend(of_step.iter().zip(races(reference, of_step)));
         }
         all.sort_by_key(|(pair, _)| pair.partner);
         for (pair, race) in all {
-            let (route, held) =
-                (reference.routes.of(reference.record.steps[pair.index].route()), race.holds[0].clone());
+            let route = reference.routes.of(reference.record.steps[pair.index].route());
+            let Some(held) = race.holds.iter().flatten().next().cloned() else { continue };
             let is_held = |place: &&usize| points[**place].occurrences[0].call.seen.call.shape == held.0.call.shape;
             let Some(&place) = places.get(route).and_then(|all| all.iter().find(is_held).or(all.first())) else {
                 continue;
@@ -115,40 +181,49 @@ impl Schedule {
 }
 
 impl Attempt {
-    /// If it is a pair: its script, and perhaps another one for the case that no rows can be read.
+    /// Its scripts, if it is a pair. The reference may be longer than the one that has planned it.
     #[must_use]
-    pub fn scripts(&self) -> &[Script] {
-        self.race.as_ref().map_or(&[], |race| &race.scripts)
-    }
-
-    /// The same attempt in a longer recording, whose later tests may show that some rows change for other reasons.
-    /// Returns `None` for a pair that then has nothing left to compare.
-    #[must_use]
-    pub fn renewed(&self, reference: &Reference) -> Option<Self> {
-        let Some(race) = &self.race else { return Some(self.clone()) };
-        let step_of = |id: &CallId| reference.record.steps.iter().find(|step| step.request.id == *id);
-        let of_rows = rows(reference, &race.requests.iter().map(step_of).collect::<Option<Vec<_>>>()?, false);
-        let has_rows = race.scripts.iter().any(|script| matches!(script.reading, Reading::Rows { .. }));
-        if has_rows && of_rows.is_none() {
-            return None;
+    pub fn plan(&self, reference: &Reference) -> Plan {
+        let Some(race) = &self.race else { return Plan::default() };
+        let steps = Vec::from_iter(race.steps.iter().filter_map(|&index| reference.record.steps.get(index)));
+        let Some(&step) = steps.first() else { return Plan::default() };
+        let counted = steps.iter().flat_map(|step| writes_of(reference, step)).filter(|call| call.is_counted());
+        let counted_calls = Vec::from_iter(counted.map(|call| call.seen.call.shape.clone()).collect::<BTreeSet<_>>());
+        let script = |reading: Reading| Script {
+            sends: vec![Send::default(), Send { other: race.other.clone(), ..Send::default() }],
+            order: Order::Overtaking,
+            read_at: time_to_read(reference, &steps),
+            reading,
+            counted_calls: counted_calls.clone(),
+            expected: None,
+        };
+        let tables = reference.tables.changed_by(&steps);
+        let reads = Vec::from_iter(later_reads(reference, self.step).take(MOST_READS));
+        Plan {
+            rows: rows(reference, step, tables.clone(), false).map(script),
+            rows_in_request: rows(reference, step, tables.clone(), true).map(script),
+            answers: (!reads.is_empty() || !counted_calls.is_empty()).then(|| script(Reading::Answers(reads))),
+            needs_answers: updates_other_store(reference, step),
+            probes: probes(reference, &tables),
+            after_deletion: (race.other.as_ref())
+                .and_then(|other| looks(reference, self.step, other, &tables))
+                .map(|looks| script(Reading::Answers(looks))),
         }
-        let mut race = Race::clone(race);
-        for script in race.scripts.iter_mut().filter(|script| matches!(script.reading, Reading::Rows { .. })) {
-            script.reading = of_rows.clone().unwrap_or_default();
-        }
-        Some(Self { race: Some(Arc::new(race)), ..self.clone() })
     }
 
-    /// The faults that hold the first request of its pair, each for one run.
+    /// The faults that hold a request of its pair, each for one run, and whether that is the second request.
     #[must_use]
-    pub fn holds(&self, reference: &Reference) -> Vec<FaultEntry> {
-        self.race.iter().flat_map(|race| &race.holds).map(|at| self.entry_at(reference, at)).collect()
+    pub fn holds(&self, reference: &Reference) -> Vec<(FaultEntry, bool)> {
+        let of_requests = self.race.iter().flat_map(|race| race.holds.iter().zip([false, true]));
+        of_requests
+            .flat_map(|(all, is_second)| all.iter().map(move |at| (self.entry_at(reference, at), is_second)))
+            .collect()
     }
 
-    /// How long after a failure its request is sent again, first to screen it and then to judge it.
+    /// How long after a failure its request is sent again to screen it, and the times that may then judge it.
     #[must_use]
-    pub fn retry_times(&self) -> &'static [Span] {
-        if self.call.serves_request { &[LOCAL_RETRY_AFTER] } else { &[SHORT_FREEZE, FULL_FREEZE] }
+    pub fn retry_times(&self) -> (Span, &'static [Span]) {
+        if self.call.serves_request { (LOCAL_RETRY_AFTER, &[LOCAL_RETRY_AFTER]) } else { (SHORT_FREEZE, &RETRY_TIMES) }
     }
 
     /// The script that sends its request again after this time if it fails, and then once more. Returns `None` if the
@@ -161,8 +236,8 @@ impl Attempt {
             sends: vec![Send::default(), again.clone(), again],
             order: Order::Retrying,
             read_at: after + time_to_read(reference, &[step]),
-            reading: rows(reference, &[step], true).unwrap_or_default(),
-            expected: None,
+            reading: rows(reference, step, reference.tables.needed_from(step), false).unwrap_or_default(),
+            ..Script::default()
         })
     }
 }

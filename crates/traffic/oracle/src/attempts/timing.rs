@@ -4,15 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use seedstorm_base::time::Span;
 use seedstorm_model::fault::FaultKind;
-use seedstorm_wire::CallKind;
+use seedstorm_wire::{CallKind, Protocol};
 
 use super::order::Pass;
 use super::scripts::later_reads;
 use super::{Schedule, Services};
 use crate::points::{Occurrence, Point};
-use crate::record::{StepCall, is_mutating};
+use crate::record::{Step, StepCall, is_mutating};
 use crate::reference::{Reference, is_sql};
 use crate::results::Injection;
+use crate::tables::foreground;
 
 /// Whether a call commits although its caller has told another service about the change already.
 fn commits_late(reference: &Reference, at: Occurrence<'_>) -> bool {
@@ -25,11 +26,23 @@ fn commits_late(reference: &Reference, at: Occurrence<'_>) -> bool {
     is_sql(at.call) && at.call.has_committed && own.take_while(|call| !is_sql(call) || !call.has_committed).any(tells)
 }
 
+/// Whether a step sets or removes a value in Redis. Until its commit, a reader can put the old one back.
+pub(super) fn writes_to_cache(reference: &Reference, step: &Step) -> bool {
+    let is_cache =
+        |call: &StepCall| call.seen.call.protocol == Some(Protocol::Redis) && call.seen.call.kind == CallKind::Write;
+    step.is_http1() && foreground(step).any(|it| is_cache(it) && !reference.common_calls.contains(&it.seen.call.shape))
+}
+
+/// Whether a call belongs to a job. A worker may take its job before the request is answered.
+fn is_of_job(step: &Step, call: &StepCall) -> bool {
+    call.is_background || call.seen.call.kind == CallKind::Pop && call.seen.caller != step.request.callee
+}
+
 /// The time until the next call of the same job or request, if a later one of those changes something.
 fn gap_after(reference: &Reference, Occurrence { step, call, .. }: Occurrence<'_>) -> Option<Span> {
     let later = step.activity.calls.iter().skip_while(|it| it.seen.id != call.seen.id).skip(1);
     let is_of_same_work = |it: &&StepCall| {
-        it.seen.caller == call.seen.caller && it.is_background == call.is_background && !reference.is_periodic(it)
+        it.seen.caller == call.seen.caller && is_of_job(step, it) == is_of_job(step, call) && !reference.is_periodic(it)
     };
     let mut later = later.filter(is_of_same_work).peekable();
     let gap = later.peek()?.ended.since(call.ended);
@@ -43,6 +56,11 @@ impl Schedule {
             let at @ Occurrence { call, index, .. } = point.occurrences[0];
             if commits_late(reference, at) {
                 self.add_at(reference, Pass::CheapFaults, place, Injection::Delay, at);
+                // The first request may create the record, so that there is no old value.
+                let is_read = |it: &&Occurrence<'_>| writes_to_cache(reference, it.step) && it.read_after.is_some();
+                for &other in point.occurrences[1..].iter().filter(is_read) {
+                    self.add_at(reference, Pass::CheapFaults, place, Injection::Delay, other);
+                }
             }
             let is_replicated = reference.record.replicas.iter().any(|&(_, primary)| primary == call.seen.callee);
             let is_read_back = || at.step.is_http1() && later_reads(reference, index).next().is_some();
@@ -61,7 +79,7 @@ impl Schedule {
             let is_in_work = step.is_mutating() && step.has_succeeded() && !reference.is_periodic(call);
             let may_stop = is_in_work && services.is_exposed(call.seen.caller, FaultKind::Terminate);
             if let Some(gap) = gap_after(reference, at).filter(|_| may_stop) {
-                let known = best.entry((point.route, &point.key.caller, call.is_background)).or_insert((gap, place));
+                let known = best.entry((point.route, &point.key.caller, is_of_job(step, call))).or_insert((gap, place));
                 *known = (gap, place).max(*known);
             }
         }
@@ -113,5 +131,7 @@ mod tests {
         let all = attempts(&reference(job), &Plain).0;
         let stops = all.iter().filter(|it| it.fault == Terminate).map(|it| (&*it.call.call.shape, it.signal));
         assert_eq!(Vec::from_iter(stops), [("SELECT FROM a", Some((Span::secs(1), None)))]);
+        let early = "POST /a -> 202; worker>redis BRPOP jobs [early]; wait 2s; worker>db UPDATE a [background]";
+        assert_eq!(calls(early, Terminate), ["BRPOP jobs"]);
     }
 }

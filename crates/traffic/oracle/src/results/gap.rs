@@ -62,6 +62,8 @@ pub enum Gap {
         /// Whether that is MySQL or MariaDB, and not PostgreSQL.
         is_mysql: bool,
     },
+    /// This service writes to a database of SQLite while it serves a request.
+    Sqlite(String),
 }
 
 /// Without TLS, MySQL 8 encrypts a password with a key that the client has to ask for.
@@ -88,7 +90,8 @@ const COMPARED_ANSWERS: &str = "some routes change data whose rows cannot be rea
     answers to the GETs that follow them in the tests";
 
 /// The first few of these names, and how many more there are.
-fn some_of(names: &[String]) -> String {
+#[must_use]
+pub fn some_of(names: &[String]) -> String {
     const SHOWN: usize = 3;
     let more = if names.len() > SHOWN { format!(" and {} more", names.len() - SHOWN) } else { String::new() };
     names[..names.len().min(SHOWN)].join(", ") + &more
@@ -142,6 +145,10 @@ impl fmt::Display for Gap {
                  lock or a job that is left behind, or else for data that the failed test has not removed"
             ),
             Self::Overlapping(routes) => format!("{OVERLAPPING}: {}; send each alone in one test", some_of(routes)),
+            Self::Sqlite(service) => format!(
+                "{service} writes to an SQLite file, so races and partial writes were not checked there; they are \
+                 with PostgreSQL or MySQL"
+            ),
             Self::NoSnapshot(why) => format!("{NO_SNAPSHOT}: {why}"),
             Self::LiveSession => LIVE_SESSION.to_owned(),
             Self::FailureInBody(routes) => format!("{FAILURE_IN_BODY}: {}", some_of(routes)),

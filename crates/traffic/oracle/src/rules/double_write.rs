@@ -66,6 +66,13 @@ fn is_harmless(run: Comparison<'_>, push: &Write) -> bool {
     run.step.activity.commits.iter().find(|commit| commit.write == *push).is_some_and(|first| first.is_background)
 }
 
+/// Whether a worker writes for the step, and has neither added rows nor changed an amount too often.
+pub(crate) fn is_recognised_by_worker(run: Comparison<'_>) -> bool {
+    let writes = || run.usual.writes.iter().filter(|write| write.is_background);
+    let adds = |write: &UsualWrite| write.kind == WriteKind::Insert || accumulates(write);
+    writes().next().is_some() && !writes().any(|write| adds(write) && is_repeated(run, write))
+}
+
 fn resent_push(run: Comparison<'_>) -> Option<Objection> {
     let push = run.record.strikes.resent.as_ref()?;
 

@@ -1,4 +1,5 @@
-//! `lost_update`: two requests succeed at the same time, and leave data that neither of their orders gives.
+//! `lost_update`: two requests run at the same time, and their result is that of neither order. If the difference is
+//! usually harmless, that is the warning `minor_difference`.
 
 use std::collections::BTreeSet;
 
@@ -8,9 +9,9 @@ use super::{Objection, describe_cell, describe_value};
 use crate::comparison::Comparison;
 use crate::label::Label;
 use crate::record::{Played, StepCall};
-use crate::results::{Race, Rule};
-use crate::rows::{are_same, is_same};
-use crate::script::{Place, Reading};
+use crate::results::{self, Rule};
+use crate::script::{Cell, Place};
+use crate::serial::{Difference, Race};
 
 /// How many characters a column has, how many lines a statement, and how many statements are shown.
 const COLUMN: usize = 31;
@@ -18,30 +19,70 @@ const MOST_LINES: usize = 2;
 const MOST_STATEMENTS: usize = 10;
 
 pub(super) fn check(run: Comparison<'_>) -> Option<Objection> {
-    let ((played, values, expected), script) = (run.outcome()?, run.experiment.script()?);
-    let (first, last) = (expected.allowed.first()?, expected.allowed.last()?);
-    let is_serial = expected.allowed.iter().any(|control| are_same(&control.values, &values));
-    if is_serial || played.answers.iter().filter(|answer| answer.is_success()).count() < 2 {
-        return None;
-    }
-    // Each value may be right for one order, although no order gives all of them.
-    let orders =
-        |index: &usize| expected.allowed.iter().filter(|it| is_same(&it.values[*index], &values[*index])).count();
-    let index = (0..values.len()).min_by_key(orders)?;
-    let (cell, other) = (&expected.cells[index], script.sends.get(1)?.other.as_ref());
+    let race = Race::of(run)?;
+    let difference = race.difference()?;
+    let cell = &race.expected.cells[difference.cell];
     let is_of_count = cell.place == Place::Count;
+    let is_refused = race.expected.allowed[0].answers.iter().any(|answer| answer.blames_client());
     // `request_race` reports two equal requests that both succeed although only one should.
-    if other.is_none() && is_of_count && first.answers.iter().any(|answer| answer.blames_client()) && inserts(run) {
+    let is_reported = !difference.is_second_success && difference.harmless.is_none();
+    if is_reported && race.is_with_itself() && is_of_count && is_refused && inserts(run) {
         return None;
     }
-    let objection =
-        Objection::new(Rule::LostUpdate, run, format!("two requests at once leave wrong data in {}", cell.table));
-    let route = &objection.finding.route;
-    let other_route =
-        other.map(|it| &it.route).filter(|it| **it != run.experiment.route).map_or(route.clone(), ToString::to_string);
-    let columns = columns(run, played, [route, &other_route], &cell.table);
-    let [now, one, another] = [&values, &first.values, &last.values].map(|values| describe_value(cell, &values[index]));
-    let mut allowed = if other.is_none() {
+    let (objection, [route, other_route]) = objection(run, &race, difference);
+    let objection = objection
+        .line(Label::Columns.name(), columns(run, race.played, [&route, &other_route], &cell.table))
+        .line("result", format!("{} is {}", describe_cell(cell), describe_value(cell, &race.values[difference.cell])))
+        .line("allowed", allowed(&race, difference));
+    if let Some(harmless) = difference.harmless {
+        return Some(objection.variant(harmless.reason().to_owned()));
+    }
+    let mut objection =
+        objection.variant(format!("{} with {other_route}", cell.table)).line("to fix", remedy(&race, cell).to_owned());
+    let damaged = race.expected.allowed.iter().flat_map(|order| race.differences(order));
+    let mut other_tables: BTreeSet<&str> = damaged.map(|index| &*race.expected.cells[index].table).collect();
+    other_tables.remove(&*cell.table);
+    let other_tables = other_tables.into_iter().map(str::to_owned).collect();
+    objection.finding.race =
+        Some(results::Race { table: cell.table.to_string(), is_of_count, other_route, other_tables });
+    Some(objection)
+}
+
+/// The objection without details, and the routes of both requests. It is about the one that is held.
+fn objection(run: Comparison<'_>, race: &Race<'_>, difference: Difference) -> (Objection, [String; 2]) {
+    let Cell { table, place, .. } = &race.expected.cells[difference.cell];
+    let (rule, summary) = match difference.harmless {
+        Some(it) => {
+            (Rule::MinorDifference, format!("two requests at once differ from both orders, but {}", it.reason()))
+        }
+        None if difference.is_second_success => {
+            (Rule::LostUpdate, "two requests at once both succeed, but only one takes effect".to_owned())
+        }
+        None if *place == Place::Calls => {
+            (Rule::LostUpdate, format!("two requests at once make a wrong number of calls to {table}"))
+        }
+        None => (Rule::LostUpdate, format!("two requests at once leave wrong data in {table}")),
+    };
+    let mut objection = Objection::new(rule, run, summary);
+    let finding = &mut objection.finding;
+    let routes = [0, 1]
+        .map(|request| race.route(request))
+        .map(|it| if *it == *run.experiment.route { &finding.route } else { it }.to_owned());
+    if routes[0] != finding.route {
+        (finding.route, finding.other_routes, finding.family) = (routes[0].clone(), Vec::new(), None);
+    }
+    (objection, routes)
+}
+
+fn refuses_one(race: &Race<'_>) -> bool {
+    race.expected.allowed.iter().all(|order| race.refusal_in(order).is_some())
+}
+
+/// What the serial orders give.
+fn allowed(race: &Race<'_>, Difference { cell: index, is_second_success, .. }: Difference) -> String {
+    let (orders, cell) = (&race.expected.allowed, &race.expected.cells[index]);
+    let [one, another] = [0, orders.len() - 1].map(|order| describe_value(cell, &orders[order].values[index]));
+    let values = if race.is_with_itself() {
         format!("{one} if B follows A")
     } else if one == another {
         format!("{one}, in either order")
@@ -49,33 +90,34 @@ pub(super) fn check(run: Comparison<'_>) -> Option<Objection> {
         format!("{one} after A then B, and {another} after B then A")
     };
     // A counter may differ only because both requests have passed a check.
-    let refuses_one = expected.allowed.iter().all(|control| control.answers.iter().any(|it| !it.is_success()));
-    if refuses_one {
-        allowed += "; then only one request succeeds, but here both do";
-    } else if orders(&index) > 0 {
-        allowed += "; but other values are those of the other order";
-    }
-    let remedy = if is_of_count || refuses_one {
-        "add a unique index, or take a lock before the check"
-    } else if matches!(&cell.place, Place::Column(key, _) if key.is_empty()) {
-        // The value is from an answer, so its store may be one without SQL, such as Redis.
-        "make the read and the write one atomic operation, or take a lock before the read"
+    if !(0..2).all(|request| race.has_succeeded(request)) {
+        let [first, second] = [0, 1].map(|request| race.played.said[request].answer);
+        format!("{values}; here A gets {first}, and B {second}")
+    } else if is_second_success || refuses_one(race) {
+        format!("{values}; then only one request succeeds, but here both do")
+    } else if race.orders_with(index) > 0 {
+        format!("{values}; but other values are those of the other order")
     } else {
-        "write only the changed columns, compute in SQL, or read with FOR UPDATE"
-    };
-    let mut objection = objection
-        .variant(format!("{} with {other_route}", cell.table))
-        .line(Label::Columns.name(), columns)
-        .line("result", format!("{} is {now}", describe_cell(cell)))
-        .line("allowed", allowed)
-        .line("to fix", remedy.to_owned());
-    objection.finding.race = Some(Race { table: cell.table.to_string(), is_of_count, other_route });
-    Some(objection)
+        values
+    }
+}
+
+fn remedy(race: &Race<'_>, cell: &Cell) -> &'static str {
+    match &cell.place {
+        Place::Count | Place::New(_) => "add a unique index, or take a lock before the check",
+        Place::Calls => "take a lock before the check, and make the call only once that has succeeded",
+        _ if refuses_one(race) => "add a unique index, or take a lock before the check",
+        // The value is from an answer, so its store may be one without SQL, such as Redis.
+        Place::Column(key, _) if key.is_empty() => {
+            "make the read and the write one atomic operation, or take a lock before the read"
+        }
+        _ => "write only the changed columns, compute in SQL, or read with FOR UPDATE",
+    }
 }
 
 /// Whether `request_race` applies to the step.
 fn inserts(run: Comparison<'_>) -> bool {
-    let has = |kind| run.usual.writes.iter().any(|write| write.kind == kind);
+    let has = |kind| run.usual.writes.iter().any(|it| it.kind == kind && !run.usual.logs.contains(&it.statement));
     has(WriteKind::Insert) && !has(WriteKind::Delete)
 }
 
@@ -99,7 +141,7 @@ fn wrapped(text: &str) -> Vec<String> {
 
 /// The first reads of a table, its writes and the commits, in the order of their ends and under their requests.
 fn columns(run: Comparison<'_>, played: &Played, [first, second]: [&String; 2], table: &str) -> String {
-    let has_rows = matches!(run.experiment.script().map(|script| &script.reading), Some(Reading::Rows { .. }));
+    let has_rows = run.experiment.script().is_some_and(|script| script.table(table).is_some());
     let is_shown = |call: &&StepCall| match call.seen.call.kind {
         CallKind::Setup => false,
         CallKind::Commit => true,
@@ -181,6 +223,8 @@ mod tests {
         let controls = ["| 1 n=50", "200 | 1 n=47", "200 200 | 1 n=44"];
         check_script([WITHDRAWAL, RACE], &controls, "200 200 | 1 n=44", "");
         check_script([WITHDRAWAL, RACE], &controls, "409 200 | 1 n=47", "");
+        let warning = "minor_difference (one of them is refused)";
+        check_script([WITHDRAWAL, RACE], &controls, "409 200 | 1 n=40", warning);
     }
 
     #[test]

@@ -17,7 +17,8 @@ pub(super) fn check(run: Comparison<'_>) -> Option<Objection> {
         let is_unusual = serial.clone().all(|it| it.is_success() || answer.is_server_error() && !it.is_server_error());
         !answer.is_success() && !asks_for_retry && is_unusual
     };
-    let (_, answer) = played.answers.iter().enumerate().find(is_new)?;
+    let answers = played.answers();
+    let (_, answer) = answers.iter().enumerate().find(is_new)?;
     let sql_error = run.step.activity.calls.iter().filter_map(|call| call.error).min();
     // These are in alphabetical order, and so are the warnings.
     let error = match sql_error {
@@ -27,7 +28,13 @@ pub(super) fn check(run: Comparison<'_>) -> Option<Objection> {
         Some(SqlError::Other) => "another error of the database",
         None => "no error of the database",
     };
-    let other = run.experiment.script()?.sends.get(1)?.other.as_ref().map_or(&run.experiment.route, |it| &it.route);
+    let other = run
+        .experiment
+        .script()?
+        .sends
+        .iter()
+        .find_map(|it| it.other.as_ref())
+        .map_or(&run.experiment.route, |it| &it.route);
     let after =
         if sql_error.is_some() { format!("after {error}") } else { "without an error of the database".to_owned() };
     let summary = format!("{answer} {after}, when another request runs at the same time");

@@ -10,11 +10,16 @@ pub(super) fn check(run: Comparison<'_>) -> Option<Objection> {
     let (together, in_sequence) = (run.pair()?, run.usual.in_sequence?);
     // Removing something twice is harmless.
     let deletes = run.usual.writes.iter().any(|write| write.kind == WriteKind::Delete);
-    (together.successes() > in_sequence.successes() && together.inserts > in_sequence.inserts && !deletes).then(|| {
-        Objection::new(Rule::RequestRace, run, "two equal requests both succeed, although only one should")
-            .line("together", together.describe())
-            .line("in turn", in_sequence.describe())
-    })
+    let have_succeeded = run.said_twice()?.iter().all(|said| said.is_success([&run.usual.said()]));
+    (have_succeeded
+        && together.successes() > in_sequence.successes()
+        && together.inserts > in_sequence.inserts
+        && !deletes)
+        .then(|| {
+            Objection::new(Rule::RequestRace, run, "two equal requests both succeed, although only one should")
+                .line("together", together.describe())
+                .line("in turn", in_sequence.describe())
+        })
 }
 
 #[cfg(test)]
@@ -70,6 +75,12 @@ mod tests {
     fn a_route_that_deletes_is_not_checked() {
         check(&edit(IN_TURN, "copy", "api>db DELETE FROM invitations; copy"), TOGETHER, "");
         check(&edit(IN_TURN, "copy", "api>db UPDATE invitations; copy"), TOGETHER, "request_race");
+    }
+
+    #[test]
+    fn a_second_audit_row_or_a_refusal_in_the_body_is_no_race() {
+        check(&IN_TURN.replace("INTO users", "INTO audit"), &TOGETHER.replace("INTO users", "INTO audit"), "");
+        check(IN_TURN, &edit(TOGETHER, "POST /users -> 201", "POST /users -> 201 [outline 2]"), "");
     }
 
     #[test]

@@ -1,19 +1,18 @@
 //! `stuck_retry`: after a request has failed halfway, sending it again does not work, or applies a change twice.
 
-use seedstorm_wire::CallKind;
+use seedstorm_wire::{Answer, CallKind};
 
 use super::{Objection, describe_cell, describe_value};
 use crate::comparison::Comparison;
 use crate::experiment::Procedure;
+use crate::harmless::{self, Harmless};
 use crate::record::Played;
 use crate::results::{Injection, Rule};
-use crate::rows::{NULL, are_same, is_same};
+use crate::rows::{NULL, TIME, are_same, is_same, items};
 use crate::script::{Cell, Expected, Place};
 
 /// By which share a change may differ from that in a control. Kanboard rounds the hours that it adds.
 const ROUNDING: f64 = 0.25;
-/// Parts of the names of columns that are meant to grow with each attempt.
-const COUNTERS_OF_ATTEMPTS: [&str; 6] = ["attempt", "retry", "revision", "sequence", "tries", "version"];
 
 /// Whether a screening run has failed and left a write. If it has made all of them, a retry is only a second request.
 #[must_use]
@@ -21,7 +20,7 @@ pub fn is_worth_retrying(run: Comparison<'_>) -> bool {
     let is_partial = !run.missing_writes().is_empty() || run.experiment.fault == Injection::Outage;
     matches!(run.experiment.fault, Injection::Outage | Injection::LostReply)
         && matches!(run.experiment.procedure, Procedure::Screen { .. })
-        && !run.step.has_succeeded()
+        && !run.step.said().is_success([&run.usual.said()])
         && !run.expected_writes().is_empty()
         && run.has_written()
         && is_partial
@@ -29,7 +28,8 @@ pub fn is_worth_retrying(run: Comparison<'_>) -> bool {
 
 /// Whether the retries have reached their dependencies. Otherwise the service has not recovered, which is another rule.
 fn has_working_links(run: Comparison<'_>, played: &Played) -> bool {
-    let of_last = run.step.activity.calls.iter().filter(|it| played.senders.get(&it.seen.id) == Some(&2));
+    let of_last =
+        run.step.activity.calls.iter().filter(|it| played.senders.get(&it.seen.id) == Some(&(played.said.len() - 1)));
     let mut calls = of_last.filter(|call| call.seen.call.kind != CallKind::Setup).peekable();
     calls.peek().is_some() && calls.all(|call| call.answer.is_success() || call.error.is_some())
 }
@@ -41,42 +41,79 @@ fn is_applied_twice(expected: &Expected, index: usize, value: &str) -> Option<bo
     let change = |control: usize| Some(number(&expected.allowed.get(control)?.values[index])? - number(before)?);
     let (once, late) = (change(0)?, change(2)?);
     let is_sum = (number(value)? - number(before)? - once - late).abs() <= late.abs() * ROUNDING;
-    let counts_attempts = COUNTERS_OF_ATTEMPTS.iter().any(|word| column.to_ascii_lowercase().contains(word));
-    Some(is_sum && !counts_attempts && expected.allowed.iter().all(|control| !is_same(&control.values[index], value)))
+    Some(
+        is_sum
+            && !harmless::counts_attempts(column)
+            && expected.allowed.iter().all(|control| !is_same(&control.values[index], value)),
+    )
 }
 
-/// What is wrong, and the index of the cell that shows it, if one does.
-fn damage(
-    run: Comparison<'_>,
-    played: &Played,
-    values: &[String],
-    expected: &Expected,
-) -> Option<(&'static str, Option<usize>)> {
-    let ([failure, .., last], [once, twice, ..]) = (&played.answers[..], &expected.allowed[..]) else { return None };
-    let mut changed = (0..values.len()).filter(|&index| !is_same(&once.values[index], &expected.cells[index].before));
-    if last.is_success() {
-        let doubled = changed.find(|&index| is_applied_twice(expected, index, &values[index]) == Some(true));
-        return Some(("the retry of a failed request applies a change twice", Some(doubled?)));
+/// Whether a new row lacks a value, or is in another state than after any request that works.
+fn is_half_filled(expected: &Expected, index: usize, value: &str) -> bool {
+    let Place::New(column) = &expected.cells[index].place else { return false };
+    let (now, usual) = (items(value), items(&expected.allowed[0].values[index]));
+    let empty = |values: &[String]| values.iter().filter(|it| it.is_empty() || *it == NULL).count();
+    // A time such as `mailed_at` only notes a later step.
+    let is_missing = empty(&now) > empty(&usual) && !usual.iter().any(|it| it == TIME);
+    let late = expected.allowed.last().map(|control| items(&control.values[index]));
+    now.len() == usual.len() && (is_missing || harmless::is_state(column) && now != usual && late == Some(usual))
+}
+
+/// What is wrong.
+struct Damage {
+    summary: &'static str,
+    /// The position of the cell that shows it, if one does.
+    cell: Option<usize>,
+    /// Whether it may be what an idempotency key has stored.
+    is_stored: bool,
+}
+
+fn damage(run: Comparison<'_>, played: &Played, values: &[String], expected: &Expected) -> Option<Damage> {
+    let ([failure, .., last], [once, twice, ..]) = (&played.said[..], &expected.allowed[..]) else { return None };
+    let changed = || (0..values.len()).filter(|&index| expected.cells[index].is_changed(&once.values[index]));
+    let found = |summary, cell, is_stored| Some(Damage { summary, cell, is_stored });
+    let doubled = changed().find(|&index| is_applied_twice(expected, index, &values[index]) == Some(true));
+    if last.answer.is_success() && doubled.is_some() {
+        return found("the retry of a failed request applies a change twice", doubled, false);
     }
-    if !has_working_links(run, played) {
+    if last.is_success([&run.usual.said()]) || !has_working_links(run, played) {
         return None;
     }
+    let is_repeated = last == failure;
     let is_unfinished = expected.allowed.iter().all(|control| !are_same(&control.values, values));
-    let count =
-        changed.find(|&index| expected.cells[index].place == Place::Count && once.values[index] != values[index]);
-    if is_unfinished && count.is_some() {
-        return Some(("a failed request leaves a part of its rows, and its retries are refused", count));
+    let is_missing =
+        |&index: &usize| expected.cells[index].place == Place::Count && once.values[index] != values[index];
+    if let Some(index) = changed().find(is_missing).filter(|_| is_unfinished) {
+        return found(
+            "a failed request leaves a part of its rows, and its retries are refused",
+            Some(index),
+            is_repeated,
+        );
     }
-    let is_stored = last == failure && twice.answers.iter().all(|answer| answer.is_success());
-    is_stored.then_some(("a temporary failure is stored, and answers every retry", None))
+    // Another write may have marked the row as failed on purpose.
+    if let Some(index) = changed().find(|&it| is_half_filled(expected, it, &values[it]) && !run.has_other_write()) {
+        return found("a failed request leaves a half-filled row, and its retries are refused", Some(index), true);
+    }
+    if last.answer == Answer::Missing && !twice.answers.contains(&Answer::Missing) {
+        return found("a failed request leaves a lock, and its retries get no answer", None, false);
+    }
+    let works_twice = twice.answers.iter().all(|answer| answer.is_success());
+    found("a temporary failure is stored, and answers every retry", None, true).filter(|_| is_repeated && works_twice)
 }
 
 pub(super) fn check(run: Comparison<'_>) -> Option<Objection> {
     let (played, values, expected) = run.outcome()?;
-    let (summary, index) = damage(run, played, &values, expected)?;
-    let retries = Vec::from_iter(played.answers[1..].iter().map(ToString::to_string)).join(" and ");
-    let objection = Objection::new(Rule::StuckRetry, run, summary)
-        .line("answer", format!("{} instead of {}", played.answers[0], run.usual.answer))
+    let Damage { summary, cell: index, is_stored } = damage(run, played, &values, expected)?;
+    let objection = if is_stored && played.has_idempotency_key {
+        let reason = Harmless::StoredAnswer.reason();
+        Objection::new(Rule::MinorDifference, run, format!("{summary}, but {reason}")).variant(reason.to_owned())
+    } else {
+        Objection::new(Rule::StuckRetry, run, summary)
+    };
+    let answers = played.answers();
+    let retries = Vec::from_iter(answers[1..].iter().map(ToString::to_string)).join(" and ");
+    let objection = objection
+        .line("answer", format!("{} instead of {}", answers[0], run.usual.answer))
         .line("retried", format!("{retries}, {} later", run.experiment.freeze));
     let Some(index) = index else { return Some(objection) };
     let cell = &expected.cells[index];
@@ -117,6 +154,25 @@ mod tests {
     fn a_failure_that_answers_every_retry_is_stuck_if_a_second_request_usually_works() {
         let controls = ["|", "200 | 1 n=1", "200 200 | 1 n=1", "200 | 1 n=1"];
         check_script([USUAL, FAILED], &controls, "503 503 503 | 1 n=1", "stuck_retry");
+    }
+
+    #[test]
+    fn refused_retries_with_a_half_filled_row_are_stuck() {
+        let row = "1 customer=c state=open mailed=1767225665";
+        let controls = ["|", &format!("201 | {row}"), &format!("201 409 | {row}"), &format!("201 | {row}")];
+        for (old, new, expected) in
+            [("=c", "=NULL", "stuck_retry"), ("=open", "=new", "stuck_retry"), ("=c", "=d", ""), ("=c", "=c", "")]
+        {
+            check_script([USUAL, FAILED], &controls, &format!("500 409 409 | {}", edit(row, old, new)), expected);
+        }
+    }
+
+    #[test]
+    fn retries_that_wait_for_ever_are_stuck_and_an_error_under_a_key_is_a_warning() {
+        let controls = ["|", "200 | 1 n=1", "200 200 | 1 n=1", "200 | 1 n=1"];
+        check_script([USUAL, FAILED], &controls, "500 none none | 1 n=1", "stuck_retry");
+        let warning = "minor_difference (the request has an idempotency key)";
+        check_script([USUAL, FAILED], &controls, "500 500 500 | 1 n=1 | key", warning);
     }
 
     #[test]

@@ -11,6 +11,7 @@ use crate::experiment::InTest;
 use crate::experiment::Procedure;
 use crate::record::{Activity, SeenError, Step, is_http, is_mutating};
 use crate::script::Request;
+use crate::success::Said;
 
 /// The first writes of a step are delayed, to learn whether its answer waits for them.
 const DELAYED_WRITES: u32 = 3;
@@ -150,6 +151,7 @@ impl Stepper {
             is_abandoned: false,
             is_shortened: false,
             is_read_directly: false,
+            sqlite_writer: None,
             activity: Activity::default(),
         }
     }
@@ -196,6 +198,7 @@ impl Stepper {
             let step = own.as_ref().map(|step| (step.route().clone(), step.nth));
             self.record.errors.push(SeenError { at: self.now, step, answer: reply.answer });
         }
+        let said = Said::new(reply.answer, &reply.content);
         if let Some(step) = own {
             (step.answer, step.content, step.answered_at) = (Some(reply.answer), reply.content, self.now);
         }
@@ -204,7 +207,7 @@ impl Stepper {
             step.activity.add_writes(seen.caller, reply.writes, false);
         }
         if let Some((_, answer)) = step.duplicate.as_mut().filter(|(id, _)| *id == seen.id) {
-            *answer = Some(reply.answer);
+            *answer = Some(said);
             return true;
         }
         step.request.id == seen.id

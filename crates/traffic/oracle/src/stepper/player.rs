@@ -1,16 +1,18 @@
 //! Plays the script of an experiment in place of its step. The test's own request is never admitted.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use seedstorm_base::time::{Span, Time};
 use seedstorm_proxy::{CallId, Notice, Origin, Proxy, SeenCall};
-use seedstorm_wire::{Answer, Reply};
+use seedstorm_wire::{Reply, WriteKind};
 
 use super::procedure::LONGEST_OUTAGE;
 use super::row_reader::RowReader;
 use super::{ANSWER_WITHIN, Stage, Stepper, UP_WITHIN};
-use crate::record::{Played, QUIET, Step};
-use crate::script::{Order, Reading, Request, Script};
+use crate::record::{Played, QUIET, Step, StepCall};
+use crate::script::{Order, Reading, Request, Script, has_idempotency_key};
+use crate::success::Said;
+use crate::tables::{key_of, written_by};
 
 /// How long a request may take beside a held one. After that, it probably waits for a lock.
 const BESIDE_HELD_WITHIN: Span = Span::secs(3);
@@ -31,7 +33,7 @@ pub(super) struct Player {
     own: (CallId, Vec<u8>),
     began: Time,
     /// The requests so far, with their answers.
-    sent: Vec<(CallId, Option<Answer>)>,
+    sent: Vec<(CallId, Option<Said>)>,
     /// When the last request was sent or answered, or when the reading began.
     active_at: Time,
     /// The entry and the call that the fault has struck, until that call ends.
@@ -51,6 +53,7 @@ impl Player {
             let text = String::from_utf8_lossy(&bytes);
             let (target, body) = (text.split(' ').nth(1), text.split_once("\r\n\r\n").map(|(_, body)| body));
             self.played.state.requests += &format!("{} {} ", target.unwrap_or_default(), body.unwrap_or_default());
+            self.played.has_idempotency_key |= has_idempotency_key(&text);
         }
         proxy.send(self.own.0, &bytes, now)
     }
@@ -70,7 +73,7 @@ impl Player {
 
     fn on_answer(&mut self, id: CallId, reply: &Reply, script: &Script) {
         if let Some((_, answer)) = self.sent.iter_mut().find(|(sent, _)| *sent == id) {
-            answer.get_or_insert(if reply.content.is_failure { Answer::Error } else { reply.answer });
+            answer.get_or_insert(Said::new(reply.answer, &reply.content));
         }
         if let (Task::ReadingAnswers(count, open), Reading::Answers(requests)) = (&mut self.task, &script.reading)
             && open.take_if(|open| *open == id).is_some()
@@ -80,14 +83,16 @@ impl Player {
     }
 
     fn on_rows(&mut self, notice: Notice, script: &Script) -> Option<String> {
-        let (Task::ReadingRows(reader), Reading::Rows { tables, .. }) = (&mut self.task, &script.reading) else {
+        let (Task::ReadingRows(reader), Reading::Rows { tables, before_table, .. }) = (&mut self.task, &script.reading)
+        else {
             return None;
         };
         let query = match notice {
             Notice::Borrowed(protocol) => {
-                let (new, query) = RowReader::new(protocol, tables.iter().map(|it| it.table.clone()).collect());
-                *reader = Some(new);
-                Some(query)
+                let tables = tables.iter().map(|it| it.table.clone()).collect();
+                let (new, rollback) = RowReader::new(protocol, tables);
+                let new = reader.insert(new);
+                if before_table.is_some() { new.ask_for_columns() } else { Some(rollback) }
             }
             Notice::Rows(reply) => reader.as_mut()?.on_reply(reply, &mut self.played.state),
             _ => return None,
@@ -96,6 +101,21 @@ impl Player {
             self.task = Task::Done;
         }
         query
+    }
+
+    /// What the script has shown, with these calls.
+    fn into_played(self, calls: &[StepCall]) -> Played {
+        let mut played = self.played;
+        played.said = self.sent.into_iter().map(|(_, said)| said.unwrap_or_default()).collect();
+        for used in calls.iter().flat_map(written_by) {
+            *played.written.entry(key_of(&used.table)).or_default() |= used.write == Some(WriteKind::Update);
+        }
+        // The callee carries out only one of the calls that have the same key.
+        let mut keys = BTreeSet::new();
+        for call in calls.iter().filter(|it| it.is_counted() && it.idempotency_key.is_none_or(|key| keys.insert(key))) {
+            *played.state.calls.entry(call.seen.call.shape.clone()).or_default() += 1;
+        }
+        played
     }
 }
 
@@ -183,9 +203,9 @@ impl Stepper {
                 Some(false)
             }
             _ => {
-                player.played.answers = player.sent.iter().map(|(_, answer)| answer.unwrap_or_default()).collect();
-                self.record.steps[0].answer = player.played.answers.first().copied();
-                self.record.played = Some(player.played);
+                let played = player.into_played(&self.record.steps[0].activity.calls);
+                self.record.steps[0].answer = played.said.first().map(|said| said.answer);
+                self.record.played = Some(played);
                 return true;
             }
         };
@@ -206,11 +226,14 @@ impl Stepper {
             }
             // This also ends two requests that wait for each other.
             for (id, answer) in open {
-                *answer = Some(Answer::Missing);
+                *answer = Some(Said::default());
                 proxy.abandon(*id, self.now);
             }
         }
-        let has_worked = player.sent.last().is_some_and(|(_, answer)| answer.is_some_and(Answer::is_success));
+        // A retry may rightly say that nothing was left to do, so only its status counts.
+        let usual = self.experiment.as_ref().filter(|_| player.sent.len() == 1).map(|it| it.usual.said());
+        let last = player.sent.last().and_then(|(_, said)| said.as_ref());
+        let has_worked = last.is_some_and(|said| said.is_success(&usual));
         let next = script.sends.get(player.sent.len()).filter(|_| !(script.order == Order::Retrying && has_worked));
         let due = (player.began + next.map_or(script.read_at, |send| send.at)).max(player.active_at + QUIET);
         if overtaken.is_none() && !(self.has_come(due) && (are_up || self.has_come(due + UP_WITHIN))) {
@@ -223,10 +246,12 @@ impl Stepper {
                 player.sent.push((id, None));
                 overtaken.inspect(|&(entry, held)| proxy.end_delay_after(entry, held, id));
             }
-            (None, Reading::Rows { link, .. }) => {
+            (None, Reading::Rows { link, before_table, .. }) => {
                 (player.task, player.active_at) = (Task::ReadingRows(None), self.now);
+                let ends = link.each_ref().map(|name| self.record.names.nodes_of(name));
+                before_table.iter().for_each(|table| proxy.borrow_before(ends.clone(), table.clone()));
                 // A service without a pool connects only for a request.
-                if !proxy.borrow(link.each_ref().map(|name| self.record.names.nodes_of(name)), self.now) {
+                if before_table.is_some() || !proxy.borrow(ends, self.now) {
                     player.send(None, self.now, proxy)?;
                 }
             }

@@ -128,6 +128,11 @@ impl Stepper {
         self.count_strike();
         if self.phase == Phase::Serving {
             proxy.prolong_outages(self.now + LONGEST_OUTAGE);
+            // The read arrives while the commit is held.
+            let experiment = self.experiment.clone().filter(|it| it.fault == Injection::Delay);
+            if experiment.is_some_and(|it| self.send_read(&it, proxy)) {
+                self.stage = Stage::Struck(1);
+            }
         } else if let Some(until) = self.settle_after_fault(proxy) {
             self.phase = Phase::Settling(until);
         }
@@ -192,13 +197,16 @@ impl Stepper {
         self.held.and_then(|id| proxy.resend(id, self.now)).is_some()
     }
 
+    /// Sends the read that accompanies the fault, if there is one. Returns whether it has.
+    fn send_read(&self, experiment: &Experiment, proxy: &mut Proxy) -> bool {
+        let Some((held, request)) = self.held.zip(experiment.followed_by.as_ref()) else { return false };
+        let bytes = proxy.bytes_of(held).map(|own| request.with_credentials_of(&own));
+        bytes.and_then(|bytes| proxy.send(held, &bytes, self.now)).is_some()
+    }
+
     /// Lets a read meet the late replicas. The test sends its own later, and so sees only the damage that lasts.
     fn follow_with_request(&mut self, copies: u32, experiment: &Experiment, proxy: &mut Proxy) {
-        let mut send = || {
-            let (held, request) = (self.held?, experiment.followed_by.as_ref()?);
-            proxy.send(held, &request.with_credentials_of(&proxy.bytes_of(held)?), self.now)
-        };
-        if copies == 0 && send().is_some() {
+        if copies == 0 && self.send_read(experiment, proxy) {
             self.stage = Stage::Struck(1);
         } else {
             self.begin_recovery(experiment, proxy);

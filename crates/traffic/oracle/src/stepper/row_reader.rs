@@ -45,7 +45,7 @@ impl RowReader {
         Vec::from_iter(schema.iter().chain([name]).map(|part| self.quoted(part))).join(".")
     }
 
-    fn ask_for_columns(&mut self) -> Option<String> {
+    pub(super) fn ask_for_columns(&mut self) -> Option<String> {
         let path = self.path(self.tables.front()?);
         self.asked = Asked::Columns;
         if self.is_mysql {

@@ -16,6 +16,7 @@ use crate::experiment::{Experiment, FULL_FREEZE, InTest, Procedure, Usual};
 use crate::record::{Activity, Record, SeenError, ServiceEnd, Step, TestFailure, TestRun, is_http};
 use crate::results::Injection;
 use crate::script::Request;
+use crate::success::Said;
 
 /// Calls with the flag `early` are numbered from 1, and all others from this number.
 const FIRST_ID: u64 = 1_000_000;
@@ -137,9 +138,11 @@ fn text_of(request: &SeenCall, flags: &mut Flags<'_>) -> Request {
 fn tables_of(call: &Call, write: Option<&Write>) -> Vec<TableUse> {
     let is_sql = matches!(call.protocol, Some(Protocol::Postgres | Protocol::Mysql));
     let name = call.shape.rsplit_once(' ').map(|(_, name)| name).filter(|_| is_sql);
-    Vec::from_iter(
-        name.map(|it| TableUse { table: Table { schema: None, name: it.into() }, write: write.map(|it| it.kind) }),
-    )
+    Vec::from_iter(name.map(|it| TableUse {
+        table: Table { schema: None, name: it.into() },
+        write: write.map(|it| it.kind),
+        is_nested: false,
+    }))
 }
 
 impl Parser {
@@ -230,7 +233,7 @@ impl Parser {
         let id = self.next_id(false);
         let (request, write) = match shape {
             "duplicate" => {
-                self.step()?.duplicate = Some((id, answer));
+                self.step()?.duplicate = Some((id, answer.map(|answer| Said::new(answer, &Content::default()))));
                 return Ok(());
             }
             "copy" => {
@@ -290,6 +293,7 @@ impl Parser {
             is_abandoned: flags.take("abandoned"),
             is_shortened: flags.take("shortened"),
             is_read_directly: false,
+            sqlite_writer: None,
             activity,
         });
         Ok(())
@@ -359,6 +363,7 @@ impl Parser {
             writes,
             is_in_transaction,
             may_have_written,
+            is_opaque: may_have_written,
             tables,
             created,
             error,

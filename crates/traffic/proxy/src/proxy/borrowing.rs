@@ -25,6 +25,12 @@ impl Proxy {
         true
     }
 
+    /// Takes the next connection on which a caller sends a statement that names this table. The settings of its
+    /// transaction may be needed to see any row.
+    pub fn borrow_before(&mut self, ends: [NodeSet; 2], table: Arc<str>) {
+        (self.wanted, self.wanted_table) = (Some(ends), table);
+    }
+
     /// Sends a query on the borrowed connection. The reply is a [`Notice::Rows`].
     pub fn query(&mut self, sql: &str, now: Time) {
         self.set_time(now);
@@ -61,7 +67,10 @@ impl Proxy {
         };
         let (mut tracker, mut routes) = (connection.tracker.clone(), self.routes.clone());
         let is_statement = |message: &Message| match message {
-            Message::Request(request) => tracker.request(request, protocol, &mut routes).kind != CallKind::Setup,
+            Message::Request(request) => {
+                let call = tracker.request(request, protocol, &mut routes);
+                call.kind != CallKind::Setup && call.shape.contains(&*self.wanted_table)
+            }
             Message::Response(_) => false,
         };
         let is_taken = connection.decoder.clone().push(Side::Client, &data.concat()).iter().any(is_statement);

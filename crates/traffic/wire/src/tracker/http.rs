@@ -20,6 +20,8 @@ const HEALTH_CHECKS: &str = "health health-check health_check healthcheck health
 const GRPC_READS: &str =
     "BatchGet Check Count Describe Fetch Find Get List Lookup Query Range Read Search Status Watch";
 const GRPC_UNKNOWN: u32 = 2;
+/// A body of up to this many bytes may be a single value, such as a count.
+const LONGEST_VALUE: usize = 200;
 
 /// The protocol on top of HTTP, which decides what the status 200 means.
 #[derive(Clone, Copy)]
@@ -32,7 +34,8 @@ enum Api {
 
 #[derive(Clone, Default)]
 pub(super) struct HttpCalls {
-    pending: BTreeMap<u64, (Api, CallKind)>,
+    /// Each unanswered request, with its idempotency key.
+    pending: BTreeMap<u64, (Api, CallKind, Option<u64>)>,
     /// The id of the last request, and a hash of its target and its body, if it is a POST that changes data.
     last_post: Option<(u64, u64)>,
 }
@@ -68,7 +71,7 @@ impl HttpCalls {
         }
         let Verb::Http(method) = &operation.verb else {
             let path = path_of(&operation.target);
-            self.pending.insert(request.id, (Api::Grpc, grpc_kind(path)));
+            self.pending.insert(request.id, (Api::Grpc, grpc_kind(path), None));
             return (bounded(&format!("gRPC {path}")), grpc_kind(path));
         };
         let route = routes.route(&operation.target);
@@ -94,7 +97,7 @@ impl HttpCalls {
             false if is_health_check(&route) => CallKind::Setup,
             false => CallKind::Read,
         };
-        self.pending.insert(request.id, (api, kind));
+        self.pending.insert(request.id, (api, kind, operation.idempotency_key));
         let hash = || Digest::of(&operation.target).with(&operation.body).0;
         self.last_post = (method == "POST" && kind == CallKind::Write).then(|| (request.id, hash()));
         (bounded(format!("{method} {route} {name}").trim_end()), kind)
@@ -102,7 +105,9 @@ impl HttpCalls {
 
     pub(super) fn reply(&mut self, id: u64, response: &Response) -> Option<Reply> {
         let outcome = response.outcomes.first()?;
-        let ((api, kind), text) = (self.pending.remove(&id).unzip(), decompressed(&outcome.long_body));
+        let pending = self.pending.remove(&id);
+        let (api, kind) = pending.map(|(api, kind, _)| (api, kind)).unzip();
+        let text = decompressed(&outcome.long_body);
         let answer = match (&outcome.status, api) {
             (Status::Http(200), Some(Api::JsonRpc)) if rpc::has_error(&text) => Answer::Error,
             (Status::Http(200), Some(Api::Graphql)) if graphql::has_errors(&text) => Answer::Error,
@@ -122,7 +127,9 @@ impl HttpCalls {
         let is_stated = answer == Answer::Http(201) || !outcome.location.is_empty() && answer < Answer::Http(300);
         let created = post.zip(content::identifier(&outcome.location, &text, is_stated));
         let created = created.map(|((_, request), identifier)| Created { request, identifier, is_stated });
-        let body = (kind == Some(CallKind::Read) && body::is_json(&text)).then(|| Arc::from(&*text));
-        Some(Reply { answer, content: Content { form, ..content }, body, created, ..Reply::default() })
+        let is_data = body::is_json(&text) || text.len() <= LONGEST_VALUE && !content.is_markup;
+        let body = (kind == Some(CallKind::Read) && is_data).then(|| Arc::from(&*text));
+        let (content, idempotency_key) = (Content { form, ..content }, pending.and_then(|(.., key)| key));
+        Some(Reply { answer, content, body, created, idempotency_key, ..Reply::default() })
     }
 }

@@ -30,8 +30,10 @@ struct Command {
     shape: Arc<str>,
     kind: CallKind,
     content: u64,
-    /// Whether the commands before it have removed from its key.
-    follows_removal: bool,
+    /// A hash of its key.
+    key: u64,
+    /// Whether the commands before it have removed from its key, or a later one of its transaction removes the key.
+    is_replacing: bool,
 }
 
 #[derive(Clone, Default)]
@@ -95,8 +97,13 @@ impl RedisCalls {
             return (Arc::default(), CallKind::Setup);
         };
         let mut shape = bounded(format!("{name} {}", routes.key(&operation.target)).trim_end());
-        let (kind, follows_removal) = (kind_of(name, operation), self.follows_removal(name, operation));
-        let command = Command { shape: shape.clone(), kind, content: request.digest, follows_removal };
+        let (kind, is_replacing) = (kind_of(name, operation), self.follows_removal(name, operation));
+        let key = Digest::of(&operation.target).0;
+        // A transaction may build a list under a temporary name, and then rename it.
+        if is_among(name, "DEL RENAME UNLINK") {
+            self.queued.iter_mut().flatten().filter(|it| it.key == key).for_each(|it| it.is_replacing = true);
+        }
+        let command = Command { shape: shape.clone(), kind, content: request.digest, key, is_replacing };
         let mut kind = CallKind::Setup;
         let mut executed = Vec::new();
         match (name.as_str(), &mut self.queued) {
@@ -127,10 +134,10 @@ impl RedisCalls {
         let is_nothing = |value: &Value| matches!(value, Value::Null | Value::Integer(0));
         reply.is_empty =
             strongest(&commands).and_then(result).map_or_else(|| values.iter().all(is_nothing), is_nothing);
-        for (index, Command { shape, kind, content, follows_removal }) in commands.iter().enumerate() {
+        for (index, Command { shape, kind, content, is_replacing, .. }) in commands.iter().enumerate() {
             // `EXEC` answers nil if a watched key has changed.
             if *kind == CallKind::Push && outcome.row_count > 0 && result(index).is_none_or(has_pushed) {
-                reply.replaces_entries = *follows_removal && (reply.replaces_entries || reply.writes.is_empty());
+                reply.replaces_entries = *is_replacing && (reply.replaces_entries || reply.writes.is_empty());
                 reply.writes.push(Write { shape: shape.clone(), kind: WriteKind::Push, content: *content });
             }
         }

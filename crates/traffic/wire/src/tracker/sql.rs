@@ -49,6 +49,8 @@ struct Uncommitted {
     may_have_written: bool,
     /// The last statement that could have written, even if it has changed no row.
     last_write: Option<Arc<str>>,
+    /// The writes of the transaction that was last prepared on this connection.
+    prepared: Vec<Write>,
 }
 
 #[derive(Clone, Default)]
@@ -126,6 +128,11 @@ impl Statement {
         matches!(self.effect, Write(_) | NestedWrite(_) | Truncate | Temporary | Procedure | Notify | Other)
     }
 
+    /// Whether it may write, although the wire does not show what.
+    fn is_opaque(&self) -> bool {
+        matches!(self.effect, Effect::Function | Effect::Procedure | Effect::Other)
+    }
+
     /// How it writes. PostgreSQL's tag tells that for `EXECUTE`.
     fn write_kind(&self, outcome: &Outcome) -> Option<WriteKind> {
         match (self.effect, outcome.message.split(' ').next()) {
@@ -163,6 +170,10 @@ fn describe(statements: &[Statement], last_write: &mut Option<Arc<str>>) -> (Arc
                 CallKind::Read
             }
             Effect::Listen => CallKind::Subscribe,
+            Effect::Prepare | Effect::CommitPrepared => {
+                *last_write = None;
+                CallKind::Commit
+            }
             _ if statement.may_write() => {
                 *last_write = Some(statement.shape.clone());
                 CallKind::Write
@@ -193,11 +204,12 @@ fn describe(statements: &[Statement], last_write: &mut Option<Arc<str>>) -> (Arc
 impl Uncommitted {
     fn commit(&mut self, committed: &mut Reply) {
         committed.may_have_written |= self.may_have_written;
-        committed.writes.append(&mut std::mem::take(self).writes);
+        committed.writes.append(&mut self.writes);
+        self.roll_back();
     }
 
     fn roll_back(&mut self) {
-        *self = Self::default();
+        *self = Self { prepared: std::mem::take(&mut self.prepared), ..Self::default() };
     }
 
     /// Follows a statement that has succeeded. Returns whether its result is empty, if it has a result.
@@ -212,6 +224,19 @@ impl Uncommitted {
                 return Some(committed.writes.is_empty());
             }
             Effect::Rollback => self.roll_back(),
+            Effect::Prepare => {
+                let is_prepared = outcome.message != "ROLLBACK";
+                self.prepared = if is_prepared { std::mem::take(&mut self.writes) } else { Vec::new() };
+                self.roll_back();
+                // Its locks stay if its reply is lost.
+                committed.may_have_written |= is_prepared;
+            }
+            // Another connection may have prepared it.
+            Effect::CommitPrepared => {
+                committed.may_have_written |= self.prepared.is_empty();
+                committed.writes.append(&mut self.prepared);
+            }
+            Effect::RollbackPrepared => self.prepared.clear(),
             Effect::Savepoint(name) => {
                 if self.savepoints.len() == MAX_SAVEPOINTS {
                     self.savepoints.remove(0);
@@ -236,6 +261,7 @@ impl Uncommitted {
                     return Some(false);
                 };
                 let has_rows = statement.has_rows(outcome);
+                self.may_have_written |= !has_rows && statement.tables.iter().any(|it| it.is_nested);
                 if has_rows && self.writes.len() < MAX_WRITES {
                     self.writes.push(Write { shape: statement.shape.clone(), kind, content: statement.content });
                 }
@@ -312,6 +338,7 @@ impl SqlCalls {
         Some(Reply {
             answer: database_answer(response),
             is_empty: is_empty == Some(true) && !response.is_error(),
+            is_opaque: pending.statements.iter().any(Statement::is_opaque),
             tables: pending.statements.into_iter().flat_map(|statement| statement.tables).collect(),
             error: response.outcomes.iter().find_map(|outcome| error_of(&outcome.status)),
             is_in_transaction: transaction.is_some_and(|it| it != Transaction::Idle),

@@ -44,6 +44,7 @@ impl Server {
                 Order::SplitTests => self.machine.world.runners.splits_tests = true,
                 Order::WatchOpenings => self.sockets().watch_openings(),
                 Order::RouteLoopback => self.sockets().route_loopback(),
+                Order::WatchSqlite => self.machine.world.watches_sqlite = true,
                 Order::Kill(id) => self.state.commands.kill(Some(id), &mut self.machine),
             }
         }

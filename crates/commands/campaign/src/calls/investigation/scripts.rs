@@ -4,10 +4,11 @@ use std::sync::Arc;
 
 use seedstorm_base::time::Span;
 use seedstorm_model::fault::FaultEntry;
+use seedstorm_oracle::attempts::Plan;
 use seedstorm_oracle::controls::NoControl;
 use seedstorm_oracle::experiment::{Course, Experiment, FULL_FREEZE};
 use seedstorm_oracle::record::Played;
-use seedstorm_oracle::results::{AttemptEnd, Gap, Injection, Rule};
+use seedstorm_oracle::results::{AttemptEnd, Gap, Injection, Rule, Unjudged};
 use seedstorm_oracle::script::{Order, Reading, Script};
 
 use super::{Investigation, objection};
@@ -42,78 +43,152 @@ impl Investigation<'_, '_> {
         Ok(run.played().cloned())
     }
 
-    /// A script with what it may leave.
-    fn with_controls(&mut self, script: &Script) -> Result<Result<Script, NoControl>, Halt> {
+    /// A script with what it may leave, and the reason if that does not show the effect of its first request.
+    fn with_controls(&mut self, script: &Script) -> Result<Result<(Script, Option<Unjudged>), NoControl>, Halt> {
         let mut unchecked = Vec::new();
-        let expected = script.controls(&mut |control| {
+        let controls = script.controls(&mut |control| {
             let played = self.play(control)?;
             unchecked.extend(played.iter().flat_map(|played| script.unchecked_tables(played)));
             Ok::<_, Halt>(played)
         })?;
-        if expected.is_ok() {
+        if controls.is_ok() {
             self.checked.gaps.extend(unchecked.into_iter().map(Gap::UncheckedTable));
         }
-        Ok(expected.map(|expected| Script { expected: Some(expected), ..script.clone() }))
+        Ok(controls.map(|it| (Script { expected: Some(it.expected), ..script.clone() }, it.blind_spot)))
     }
 
-    /// The first script of the pair that can read something.
-    fn readable_script(&mut self) -> Result<Result<Script, NoControl>, Halt> {
-        for script in self.attempt.scripts() {
-            let result = self.with_controls(script)?;
-            if result.is_ok() && matches!(script.reading, Reading::Answers(_)) {
-                self.checked.gaps.push(Gap::ComparedAnswers);
+    /// The script of a pair that reads rows, in the first way that shows them.
+    fn script_with_rows(&mut self, plan: &Plan) -> Result<Result<(Script, Option<Unjudged>), NoControl>, Halt> {
+        let mut best = Err(NoControl::Unreadable);
+        for mut script in plan.rows.iter().chain(&plan.rows_in_request).cloned() {
+            for probe in &plan.probes {
+                script.probe(probe, &mut |control| self.play(control))?;
             }
-            if result != Err(NoControl::Unreadable) {
-                return Ok(result);
+            let result = self.with_controls(&script)?;
+            if !matches!(result, Ok((_, Some(Unjudged::HiddenRows)))) {
+                return Ok(result.or_else(|why| best.or(Err(why))));
             }
+            best = best.or(result);
         }
-        self.checked.gaps.push(Gap::UncheckedPairs(self.first.route.to_string()));
-        Ok(Err(NoControl::Unreadable))
+        Ok(best)
     }
 
-    /// Holds the first request of a pair at each of its places, until one shows a lost update.
+    /// Lets the pair race once for its rows, and once for its answers if the rows do not show everything.
     pub(super) fn race(&mut self) -> Result<AttemptEnd, Halt> {
-        let script = match self.readable_script()? {
-            Ok(script) => script,
-            Err(NoControl::Unrelated) => return Ok(AttemptEnd::Recovered),
-            Err(NoControl::Unreadable) => return Ok(AttemptEnd::Inconclusive),
-        };
-        let mut end = None;
-        for hold in self.attempt.holds(&self.recording.recorded.reference) {
-            (self.fault, self.first) = (hold, self.first.with_script(script.clone()));
-            let mut run = self.branch(self.first.clone())?;
-            if objection(&run, Rule::LostUpdate).is_some() {
-                let mut without_noise = script.clone();
-                without_noise.remove_noise(&mut |control| self.play(control))?;
-                self.first = self.first.with_script(without_noise);
-                run = self.branch(self.first.clone())?;
+        let plan = self.attempt.plan(&self.recording.recorded.reference);
+        let (mut end, mut needs_answers) = (None, plan.needs_answers);
+        match self.script_with_rows(&plan)? {
+            Ok((script, blind_spot)) => {
+                self.blind_spot = blind_spot;
+                end = Some(self.hold_at_each_place(script, &plan)?);
             }
+            Err(NoControl::Unrelated) => {
+                (self.blind_spot, end) = (Some(Unjudged::Unrelated), Some(AttemptEnd::Recovered))
+            }
+            Err(NoControl::Unreadable) => needs_answers = true,
+        }
+        let is_blind = self.blind_spot.is_some_and(|why| !matches!(why, Unjudged::Unrelated | Unjudged::Varying));
+        if !needs_answers && !is_blind || self.has_lost_update {
+            return Ok(end.unwrap_or(AttemptEnd::Recovered));
+        }
+        let answers = plan.answers.as_ref().map(|script| self.with_controls(script)).transpose()?;
+        match answers.unwrap_or(Err(NoControl::Unreadable)) {
+            Ok((script, blind_spot)) => {
+                self.checked.gaps.extend(blind_spot.is_none().then_some(Gap::ComparedAnswers));
+                self.blind_spot = blind_spot.map(|why| self.blind_spot.filter(|_| is_blind).unwrap_or(why));
+                end = end.max(Some(self.hold_at_each_place(script, &plan)?));
+            }
+            Err(NoControl::Unrelated) if end.is_none() => {
+                (self.blind_spot, end) = (Some(Unjudged::Unrelated), Some(AttemptEnd::Recovered))
+            }
+            Err(NoControl::Unrelated) => {}
+            Err(NoControl::Unreadable) if plan.rows.is_some() && end.is_none() => {
+                self.blind_spot = Some(Unjudged::UnreadableTable)
+            }
+            Err(NoControl::Unreadable) => self.blind_spot = self.blind_spot.or(Some(Unjudged::Unread)),
+        }
+        Ok(end.unwrap_or(AttemptEnd::Inconclusive))
+    }
+
+    fn run_script(&mut self, script: &Script) -> Result<Arc<Finished>, Halt> {
+        self.first = self.first.with_script(script.clone());
+        self.branch(self.first.clone())
+    }
+
+    /// Holds a request of the pair at each of its places, until one shows a lost update.
+    fn hold_at_each_place(&mut self, script: Script, plan: &Plan) -> Result<AttemptEnd, Halt> {
+        let (mut end, mut has_struck) = (None, false);
+        for (hold, is_second) in self.attempt.holds(&self.recording.recorded.reference) {
+            let ordered = |script: Script| if is_second { script.reversed() } else { script };
+            let mut script = ordered(script.clone());
+            self.fault = hold;
+            let mut run = self.run_script(&script)?;
+            if differs(&run) {
+                script.remove_noise(&mut |control| self.play(control))?;
+                run = self.run_script(&script)?;
+                if !is_second && script.expected.as_ref().is_some_and(|it| !it.shows_change()) {
+                    self.blind_spot = self.blind_spot.or(Some(Unjudged::Varying));
+                }
+            }
+            let is_of_rows = matches!(script.reading, Reading::Rows { .. });
+            if let Some(looks) =
+                plan.after_deletion.as_ref().filter(|_| is_of_rows && objection(&run, Rule::LostUpdate).is_some())
+                && self.is_invisible(&ordered(looks.clone()))?
+            {
+                script.expected.iter_mut().for_each(|expected| expected.is_invisible = true);
+                run = self.run_script(&script)?;
+            }
+            has_struck |= run.comparison().is_some();
+            self.first = run.experiment.clone();
             end = end.max(self.follow_objections(&run)?);
-            if objection(&run, Rule::LostUpdate).is_some() {
+            self.has_lost_update = objection(&run, Rule::LostUpdate).is_some();
+            if self.has_lost_update {
                 break;
             }
         }
+        self.blind_spot = self.blind_spot.or((!has_struck).then_some(Unjudged::Inconclusive));
         Ok(end.unwrap_or(AttemptEnd::Recovered))
     }
 
-    /// Sends a failed request again after a short freeze. If that shows damage, the application gets the full one,
+    /// Whether the race leaves its resource deleted, and no GET of this script then shows a difference.
+    fn is_invisible(&mut self, looks: &Script) -> Result<bool, Halt> {
+        let Ok((script, _)) = self.with_controls(looks)? else { return Ok(false) };
+        let run = self.run_script(&script)?;
+        Ok(run.played().is_some_and(|played| script.finds_nothing(played))
+            && objection(&run, Rule::LostUpdate).is_none())
+    }
+
+    /// Plays the retry after this time. Returns `None` if the request does not work that late even without a fault.
+    fn retry_after(&mut self, freeze: Span) -> Result<Option<Arc<Finished>>, Halt> {
+        let Some(script) = self.attempt.retry(&self.recording.recorded.reference, freeze) else { return Ok(None) };
+        let Ok((script, _)) = self.with_controls(&script)? else { return Ok(None) };
+        let late = script.expected.as_ref().and_then(|expected| expected.allowed.last());
+        if late.is_some_and(|late| late.answers.iter().any(|answer| answer.blames_client())) {
+            return Ok(None);
+        }
+        self.first.freeze = freeze;
+        self.run_script(&script).map(Some)
+    }
+
+    /// Sends a failed request again after a short freeze. If that shows damage, the application gets a long one,
     /// because a lock or a stored answer may expire.
     pub(super) fn retry(&mut self) -> Result<Option<AttemptEnd>, Halt> {
         let (screening, mut end) = (self.first.clone(), None);
-        let times = self.attempt.retry_times();
-        for &freeze in times {
-            let Some(script) = self.attempt.retry(&self.recording.recorded.reference, freeze) else { break };
-            let Ok(script) = self.with_controls(&script)? else { break };
-            self.first = Experiment { freeze, ..self.first.with_script(script) };
-            let run = self.branch(self.first.clone())?;
-            if objection(&run, Rule::StuckRetry).is_none() {
-                break;
-            }
-            if Some(&freeze) == times.last() {
-                end = self.follow_objections(&run)?;
+        let (short, long) = self.attempt.retry_times();
+        if self.retry_after(short)?.is_some_and(|run| differs(&run)) {
+            for &freeze in long {
+                if let Some(run) = self.retry_after(freeze)? {
+                    end = if differs(&run) { self.follow_objections(&run)? } else { None };
+                    break;
+                }
             }
         }
         self.first = screening;
         Ok(end)
     }
+}
+
+/// Whether a script has left something that its controls do not.
+fn differs(run: &Finished) -> bool {
+    [Rule::LostUpdate, Rule::StuckRetry, Rule::MinorDifference].into_iter().any(|rule| objection(run, rule).is_some())
 }

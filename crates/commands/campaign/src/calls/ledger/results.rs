@@ -78,7 +78,8 @@ impl Ledger {
         };
         // A pair that was raced with a part of the suite counts as raced.
         let awaits_last_pass = if entry.is_pair() { last.is_none() } else { self.need(index) == Need::LastPass };
-        AttemptResult { fault: entry.fault, end, excused: last.map_or(0, |last| last.excused), awaits_last_pass }
+        let (excused, blind_spot) = last.map_or((0, None), |last| (last.excused, last.blind_spot));
+        AttemptResult { fault: entry.fault, end, excused, awaits_last_pass, blind_spot }
     }
 
     pub(in crate::calls) fn results(&self) -> CallResults {
@@ -108,6 +109,8 @@ impl Ledger {
                 done.gaps.iter().filter(still_holds).for_each(|gap| results.add_gap(gap.clone()));
             }
         }
+        results.write_routes.clone_from(&self.write_routes);
+        results.judge_routes();
         CallResults { tests: self.walked.tests, findings: kept.findings, unconfirmed: kept.unconfirmed, ..results }
     }
 

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use seedstorm_model::orchestrator::{AssertionKind, Untested};
+use seedstorm_oracle::results::some_of;
 
 use super::CoverageGap;
 use crate::campaign::seen;
@@ -128,6 +129,13 @@ impl CoverageGap {
                  otherwise it needs a longer workload.timeout",
             ),
             Self::AnyCall => words("there is no call to break", "; --faults timing needs none"),
+            Self::AnyWrite { routes } => words(
+                "no request that should write has any effect",
+                format!(
+                    ": {}; check the credentials and the data of the tests, or use --faults timing if they only test refusals",
+                    some_of(routes)
+                ),
+            ),
             Self::AnyAttempt => words("the time ran out before a call was broken", "; allow more with --for"),
             Self::Unexamined { tests } => words(
                 "tests have failed without any fault",

@@ -6,9 +6,9 @@ use seedstorm_campaign::calls::Workload;
 use seedstorm_campaign::campaign::call_summary::{CallCounts, FindingGroup, has_no_point};
 use seedstorm_campaign::campaign::{CoverageGap, ScenarioResults};
 use seedstorm_oracle::history::JointCoverage;
-use seedstorm_oracle::results::{AttemptEnd, CallResults, Gap};
+use seedstorm_oracle::results::{AttemptEnd, CallResults, Gap, Unjudged, WriteRoute, some_of};
 
-use crate::report::terminal::{count, plural};
+use crate::report::terminal::{count, plural, visible};
 
 const MORE_TIME: &str = "allow more time with --for, or divide the work with --shard";
 
@@ -115,7 +115,27 @@ pub(super) fn coverage(scenario: &ScenarioResults) -> Vec<String> {
         .chain(own_coverage(scenario))
         .chain(coverage_of_pairs(scenario))
         .chain(scenario.joint_coverage.map(joint_text))
+        .chain(scenario.calls.iter().flat_map(judgement))
         .collect()
+}
+
+/// A route as the list of those that were not judged has it.
+pub(super) fn unjudged_name(route: &WriteRoute) -> String {
+    if route.not_judged == Some(Unjudged::Refused) { route.with_statuses() } else { route.route.clone() }
+}
+
+/// How many write routes were judged, and a line for each reason why others were not.
+fn judgement(calls: &CallResults) -> Vec<String> {
+    let all = calls.write_routes.len() as u64;
+    let judged = calls.write_routes.iter().filter(|route| route.not_judged.is_none()).count() as u64;
+    let rest = if judged < all { "; not judged:" } else { "" };
+    let mut lines =
+        Vec::from_iter((all > 0).then(|| format!("judged {} of {}{rest}", count(judged), plural(all, "write route"))));
+    for (why, routes) in calls.unjudged_routes() {
+        let ([reason, remedy], names) = (why.words(), Vec::from_iter(routes.into_iter().map(unjudged_name)));
+        lines.push(format!("  {}: {reason}; {remedy}", visible(&some_of(&names))));
+    }
+    lines
 }
 
 /// Names that the tests invent multiply the points, so routes and tests say more.

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use seedstorm_campaign::campaign::call_summary::{routes, worst_end};
 use seedstorm_oracle::results::{AttemptEnd, CallResults, Injection, PointResult};
 
+use super::calls::unjudged_name;
 use crate::report::html::Escaped;
 use crate::report::terminal::clipped;
 
@@ -39,10 +40,24 @@ fn row(point: &PointResult, faults: &BTreeSet<Injection>) -> String {
     html + "</tr>\n"
 }
 
-/// The routes that no test reads back, and the table of all routes.
+/// All write routes that were not judged, by their reasons.
+fn unjudged(calls: &CallResults) -> String {
+    let mut html = String::new();
+    for (why, routes) in calls.unjudged_routes() {
+        let [reason, remedy] = why.words().map(Escaped);
+        let names = Vec::from_iter(routes.into_iter().map(|it| format!("<code>{}</code>", Escaped(unjudged_name(it)))));
+        html += &format!("<li>{}<br><span class=\"dim\">{reason}; {remedy}</span>\n", names.join(", "));
+    }
+    if html.is_empty() { html } else { format!("<h3>Write routes that were not judged</h3>\n<ul>\n{html}</ul>\n") }
+}
+
+/// The routes that were not judged or that no test reads back, and the table of all routes.
 pub(super) fn coverage(calls: &CallResults) -> String {
     let unread: String = calls.unread_routes.iter().map(|it| format!("<li><code>{}</code>\n", Escaped(it))).collect();
-    let mut html = if unread.is_empty() { unread } else { format!("{UNREAD}<ul>\n{unread}</ul>\n") };
+    let mut html = unjudged(calls);
+    if !unread.is_empty() {
+        html += &format!("{UNREAD}<ul>\n{unread}</ul>\n");
+    }
     if calls.points.is_empty() {
         return html;
     }

@@ -1,7 +1,7 @@
 //! The report of a campaign in the XML format of JUnit, which most CI systems can show. Each scenario is a suite. It
 //! has a case for each property, test, assertion and route, and for panics, endless runs, determinism and coverage.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
@@ -13,7 +13,7 @@ use seedstorm_campaign::campaign::call_summary::{routes, worst_end};
 use seedstorm_campaign::campaign::{Finding, Results, ScenarioResults};
 use seedstorm_kernel::sim::{ENDLESS, FailureKind, PANIC};
 use seedstorm_model::orchestrator::{Assertion, AssertionKind};
-use seedstorm_oracle::results::AttemptEnd;
+use seedstorm_oracle::results::{AttemptEnd, CallResults};
 
 const NOT_JUDGED: &str = "some of its calls were not tried, or gave no verdict";
 
@@ -52,6 +52,23 @@ fn file_case(entry: &Entry<'_>) -> TestCase {
     TestCase::new(if let Subject::File(file) = entry.subject { file } else { "scenarios" }, status)
 }
 
+/// The status of each route unless it has a violation. One that was not judged is skipped, with the reason.
+fn statuses_of_routes(calls: &CallResults) -> Vec<(&str, TestCaseStatus)> {
+    let mut unjudged: BTreeMap<&str, String> = BTreeMap::new();
+    for route in &calls.write_routes {
+        unjudged.extend(route.not_judged.map(|why| (&*route.route, format!("not judged: {}", why.words().join("; ")))));
+    }
+    let mut all = Vec::new();
+    for (route, points) in routes(calls) {
+        let is_tried =
+            worst_end(&points, None) != Some(AttemptEnd::Inconclusive) && points.iter().all(|point| point.is_tried());
+        let why = unjudged.remove(route).or((!is_tried).then(|| NOT_JUDGED.to_owned()));
+        all.push((route, why.map_or_else(TestCaseStatus::success, |why| skipped(&why))));
+    }
+    all.extend(unjudged.into_iter().map(|(route, why)| (route, skipped(&why))));
+    all
+}
+
 fn scenario_suite(scenario: &ScenarioResults) -> TestSuite {
     let (tally, entries) = (&scenario.tally, entries::of_scenario(scenario));
     let case = |name: &str, subject: Subject<'_>, otherwise: TestCaseStatus| {
@@ -75,10 +92,7 @@ fn scenario_suite(scenario: &ScenarioResults) -> TestSuite {
     let mut names: BTreeSet<&str> = tally.findings.iter().map(Finding::name).chain([PANIC, ENDLESS]).collect();
     names.retain(|name| !tally.evaluated.contains_key(*name) && !tally.assertions.contains_key(*name));
     cases.extend(names.into_iter().map(|name| case(name, Subject::Property(name), TestCaseStatus::success())));
-    for (route, points) in scenario.calls.iter().flat_map(routes) {
-        let is_judged =
-            worst_end(&points, None) != Some(AttemptEnd::Inconclusive) && points.iter().all(|point| point.is_tried());
-        let otherwise = if is_judged { TestCaseStatus::success() } else { skipped(NOT_JUDGED) };
+    for (route, otherwise) in scenario.calls.iter().flat_map(statuses_of_routes) {
         cases.push(case(&format!("calls of {route}"), Subject::Route(route), otherwise));
     }
     cases.push(case("determinism", Subject::Determinism, TestCaseStatus::success()));
