@@ -84,8 +84,9 @@ pub(crate) fn is_log(table: &str) -> bool {
         || has_word(table, "changes events journal log logs trail")
 }
 
-pub(crate) fn asks_for_token(call: &str) -> bool {
-    ends_with_word(call, "auth authenticate login token")
+/// Whether a call only publishes a message, or asks for a token.
+pub(crate) fn is_repeatable(call: &str) -> bool {
+    call.contains("PUBLISH ") || ends_with_word(call, "auth authenticate login token")
 }
 
 pub(crate) fn is_reference(column: &str) -> bool {
@@ -124,6 +125,6 @@ mod tests {
         assert!(is_log("django_admin_log") && is_log("AuditEntry") && !is_log("logins") && !is_log("catalog"));
         assert!(is_time("updatedAt") && is_time("mtime") && !is_time("used_bytes"));
         assert!(is_quantity("balance") && !is_quantity("is_used") && !is_quantity("owner_id"));
-        assert!(asks_for_token("POST /oauth/token") && !asks_for_token("POST /tokens/#/charges"));
+        assert!(is_repeatable("POST /oauth/token") && !is_repeatable("POST /tokens/#/charges"));
     }
 }

@@ -95,9 +95,7 @@ impl<'a> Race<'a> {
         let (is_log, is_unread) = (table.is_some_and(|it| it.is_log), table.is_some_and(|it| it.is_unread));
         match &cell.place {
             Place::Calls => {
-                let is_message = cell.table.contains("PUBLISH ");
-                let is_repeatable =
-                    is_message || harmless::asks_for_token(&cell.table) || is_recognised_by_worker(self.run);
+                let is_repeatable = harmless::is_repeatable(&cell.table) || is_recognised_by_worker(self.run);
                 is_repeatable.then_some(Harmless::Repeatable)
             }
             _ if self.expected.is_invisible => Some(Harmless::Deleted),

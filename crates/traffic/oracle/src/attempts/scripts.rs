@@ -83,6 +83,12 @@ fn rows(reference: &Reference, step: &Step, tables: Vec<ComparedTable>, is_in_re
     Some(Reading::Rows { link, tables, before_table })
 }
 
+/// The pushes and the POSTs to other services that these steps make.
+fn counted_calls(reference: &Reference, steps: &[&Step]) -> Vec<Arc<str>> {
+    let counted = steps.iter().flat_map(|step| writes_of(reference, step)).filter(|call| call.is_counted());
+    counted.map(|call| call.seen.call.shape.clone()).collect::<BTreeSet<_>>().into_iter().collect()
+}
+
 /// Whether a step writes a key or a path outside of SQL that it has read.
 fn updates_other_store(reference: &Reference, step: &Step) -> bool {
     let target = |call: &StepCall| (call.seen.callee, call.seen.call.shape.rsplit(' ').next().map(str::to_owned));
@@ -187,8 +193,7 @@ impl Attempt {
         let Some(race) = &self.race else { return Plan::default() };
         let steps = Vec::from_iter(race.steps.iter().filter_map(|&index| reference.record.steps.get(index)));
         let Some(&step) = steps.first() else { return Plan::default() };
-        let counted = steps.iter().flat_map(|step| writes_of(reference, step)).filter(|call| call.is_counted());
-        let counted_calls = Vec::from_iter(counted.map(|call| call.seen.call.shape.clone()).collect::<BTreeSet<_>>());
+        let counted_calls = counted_calls(reference, &steps);
         let script = |reading: Reading| Script {
             sends: vec![Send::default(), Send { other: race.other.clone(), ..Send::default() }],
             order: Order::Overtaking,
@@ -237,7 +242,8 @@ impl Attempt {
             order: Order::Retrying,
             read_at: after + time_to_read(reference, &[step]),
             reading: rows(reference, step, reference.tables.needed_from(step), false).unwrap_or_default(),
-            ..Script::default()
+            counted_calls: counted_calls(reference, &[step]),
+            expected: None,
         })
     }
 }

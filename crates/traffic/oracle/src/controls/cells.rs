@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::harmless::is_time;
 use crate::record::Played;
 use crate::results::Unjudged;
-use crate::rows::{PRESENT, Row, State, TIME, hash_of_key, is_same};
+use crate::rows::{ABSENT, PRESENT, Row, State, TIME, hash_of_key, is_same};
 use crate::script::{Cell, Expected, Place, Reading, Script};
 
 /// How many cells of old rows are compared. A request may update every row of a table.
@@ -33,7 +33,11 @@ fn of_old_rows(table: &Arc<str>, rows: &ByKey, others: &[&ByKey]) -> Vec<Cell> {
     for (key, row) in rows {
         let is_deleted = others.iter().any(|rows| !rows.contains_key(key));
         cells.extend(is_deleted.then(|| Cell::new(table, Place::Row(key.clone()), PRESENT)));
-        for (column, value) in row {
+        // An answer may gain members.
+        let columns: BTreeSet<&Arc<str>> =
+            others.iter().filter_map(|it| it.get(key)).chain([row]).flat_map(Row::keys).collect();
+        for column in columns {
+            let value = row.get(column).map_or(ABSENT, String::as_str);
             let is_changed = others.iter().filter_map(|it| it.get(key)?.get(column)).any(|it| !is_same(it, value));
             cells.extend(is_changed.then(|| Cell::new(table, Place::Column(key.clone(), column.clone()), value)));
         }

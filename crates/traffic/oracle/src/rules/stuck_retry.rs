@@ -1,18 +1,28 @@
 //! `stuck_retry`: after a request has failed halfway, sending it again does not work, or applies a change twice.
 
-use seedstorm_wire::{Answer, CallKind};
+use seedstorm_wire::{Answer, CallKind, Protocol};
 
 use super::{Objection, describe_cell, describe_value};
 use crate::comparison::Comparison;
 use crate::experiment::Procedure;
 use crate::harmless::{self, Harmless};
-use crate::record::Played;
+use crate::record::{Played, StepCall};
 use crate::results::{Injection, Rule};
 use crate::rows::{NULL, TIME, are_same, is_same, items};
-use crate::script::{Cell, Expected, Place};
+use crate::script::{Cell, Control, Expected, Place};
 
 /// By which share a change may differ from that in a control. Kanboard rounds the hours that it adds.
 const ROUNDING: f64 = 0.25;
+
+/// Whether the request has stored something in Redis before its fault, such as its idempotency key.
+fn has_left_claim(run: Comparison<'_>) -> bool {
+    let is_stored = |call: &StepCall| {
+        let what = &call.seen.call;
+        what.protocol == Some(Protocol::Redis) && what.kind == CallKind::Write && call.answer.is_success()
+    };
+    let broken = run.record.strikes.first.as_ref().map(|broken| broken.id);
+    run.step.activity.calls.iter().any(|call| is_stored(call) && Some(call.seen.id) <= broken)
+}
 
 /// Whether a screening run has failed and left a write. If it has made all of them, a retry is only a second request.
 #[must_use]
@@ -22,7 +32,7 @@ pub fn is_worth_retrying(run: Comparison<'_>) -> bool {
         && matches!(run.experiment.procedure, Procedure::Screen { .. })
         && !run.step.said().is_success([&run.usual.said()])
         && !run.expected_writes().is_empty()
-        && run.has_written()
+        && (run.has_written() || has_left_claim(run))
         && is_partial
 }
 
@@ -48,6 +58,28 @@ fn is_applied_twice(expected: &Expected, index: usize, value: &str) -> Option<bo
     )
 }
 
+/// An amount that has changed as with two requests, while another value has changed as with one. So a transfer has
+/// debited twice, and credited once. A number that grows by one may only count attempts or hand out numbers.
+fn taken_twice(expected: &Expected, values: &[String]) -> Option<usize> {
+    let [once, twice, ..] = &expected.allowed[..] else { return None };
+    let is_as_in = |index: usize, [one, other]: [&Control; 2]| {
+        values[index] == one.values[index] && values[index] != other.values[index]
+    };
+    let is_amount = |cell: &Cell| matches!(&cell.place, Place::Column(_, column) if harmless::is_quantity(column) && !harmless::counts_attempts(column));
+    let change = |index: usize| {
+        Some(once.values[index].parse::<f64>().ok()? - expected.cells[index].before.parse::<f64>().ok()?)
+    };
+    let cells = || expected.cells.iter().enumerate();
+    let has_single =
+        cells().any(|(index, cell)| (is_amount(cell) || cell.place == Place::Count) && is_as_in(index, [once, twice]));
+    let is_double = |&(index, cell): &(usize, &Cell)| {
+        is_amount(cell)
+            && is_as_in(index, [twice, once])
+            && change(index).is_some_and(|it| (it - 1.0).abs() > f64::EPSILON)
+    };
+    cells().find(is_double).map(|(index, _)| index).filter(|_| has_single)
+}
+
 /// Whether a new row lacks a value, or is in another state than after any request that works.
 fn is_half_filled(expected: &Expected, index: usize, value: &str) -> bool {
     let Place::New(column) = &expected.cells[index].place else { return false };
@@ -57,6 +89,20 @@ fn is_half_filled(expected: &Expected, index: usize, value: &str) -> bool {
     let is_missing = empty(&now) > empty(&usual) && !usual.iter().any(|it| it == TIME);
     let late = expected.allowed.last().map(|control| items(&control.values[index]));
     now.len() == usual.len() && (is_missing || harmless::is_state(column) && now != usual && late == Some(usual))
+}
+
+/// Whether a cell lacks a change that each request which works makes.
+fn is_undone(expected: &Expected, index: usize, value: &str) -> bool {
+    let cell = &expected.cells[index];
+    let is_unchanged = !cell.is_changed(value) && expected.allowed.iter().all(|it| cell.is_changed(&it.values[index]));
+    match &cell.place {
+        Place::Column(_, column) => {
+            is_unchanged && !harmless::counts_attempts(column) && expected.allowed[0].values[index] != TIME
+        }
+        Place::Calls => is_unchanged && !harmless::is_repeatable(&cell.table),
+        Place::Row(_) | Place::Count => is_unchanged,
+        Place::New(_) => is_half_filled(expected, index, value),
+    }
 }
 
 /// What is wrong.
@@ -73,10 +119,16 @@ fn damage(run: Comparison<'_>, played: &Played, values: &[String], expected: &Ex
     let changed = || (0..values.len()).filter(|&index| expected.cells[index].is_changed(&once.values[index]));
     let found = |summary, cell, is_stored| Some(Damage { summary, cell, is_stored });
     let doubled = changed().find(|&index| is_applied_twice(expected, index, &values[index]) == Some(true));
+    let doubled = doubled.or_else(|| taken_twice(expected, values));
     if last.answer.is_success() && doubled.is_some() {
         return found("the retry of a failed request applies a change twice", doubled, false);
     }
-    if last.is_success([&run.usual.said()]) || !has_working_links(run, played) {
+    if last.answer.is_success() {
+        let undone = changed().find(|&index| is_undone(expected, index, &values[index]) && !run.has_other_write());
+        let summary = "the retry of a failed request succeeds, but leaves out a part of the work";
+        return undone.and_then(|index| found(summary, Some(index), false));
+    }
+    if !has_working_links(run, played) {
         return None;
     }
     let is_repeated = last == failure;
@@ -165,6 +217,32 @@ mod tests {
         {
             check_script([USUAL, FAILED], &controls, &format!("500 409 409 | {}", edit(row, old, new)), expected);
         }
+    }
+
+    #[test]
+    fn a_retry_that_succeeds_must_do_the_rest_of_the_work() {
+        let controls = ["| 1 n=0", "200 | 1 n=5", "200 200! | 1 n=5", "200 | 1 n=5"];
+        check_script([USUAL, FAILED], &controls, "500 200! | 1 n=0", "stuck_retry");
+        check_script([USUAL, FAILED], &controls, "500 200! | 1 n=5", "");
+        let claimed = "POST /a -> 500; api>redis SET key; api>db INSERT INTO a [broken]";
+        assert!(is_worth_retrying(Case::new(USUAL, claimed).comparison()));
+    }
+
+    #[test]
+    fn an_amount_that_is_debited_twice_and_credited_once_is_applied_twice() {
+        let with = |[once, twice]: [&str; 2], now: &str| {
+            let [once, twice] = [format!("200 | 1 n={once}, 2 n=10"), format!("200 200 | 1 n={twice}, 2 n=20")];
+            let expected = if now == "1 n=30, 2 n=10" { "stuck_retry" } else { "" };
+            check_script(
+                [USUAL, FAILED],
+                &["| 1 n=50, 2 n=0", &once, &twice, &once],
+                &format!("500 200 | {now}"),
+                expected,
+            );
+        };
+        with(["40", "30"], "1 n=30, 2 n=10");
+        with(["40", "30"], "1 n=30, 2 n=20");
+        with(["51", "52"], "1 n=52, 2 n=10");
     }
 
     #[test]

@@ -108,8 +108,13 @@ impl FakeSuite {
         {
             let FakeAttempt { id, kind, urgency, .. } = *attempt;
             let fault = if kind == Kind::Pair { Injection::Overtake } else { Injection::Outage };
-            let attempts =
-                vec![AttemptResult { fault, end: AttemptEnd::NotTried, excused: 0, awaits_last_pass: false }];
+            let attempts = vec![AttemptResult {
+                fault,
+                end: AttemptEnd::NotTried,
+                excused: 0,
+                awaits_last_pass: false,
+                blind_spot: None,
+            }];
             let (route, call) = (attempt.route.to_string(), format!("{kind:?}"));
             // The whole plan may give an attempt another shard than its part has.
             let is_own = (id + u64::from(is_whole)) % shards == shard;
@@ -165,7 +170,14 @@ impl FakeAttempt {
         };
         let next = (!is_thorough && self.kind != Kind::Pair).then_some(Check::Thorough { is_repetition: true });
         let (mut conclusion, mut certainties) = (
-            Conclusion { end: AttemptEnd::Recovered, excused: 0, next, objection: None, is_aborted: false },
+            Conclusion {
+                end: AttemptEnd::Recovered,
+                excused: 0,
+                next,
+                objection: None,
+                is_aborted: false,
+                blind_spot: None,
+            },
             Vec::new(),
         );
         if !is_shown {
