@@ -94,10 +94,13 @@ pub(crate) fn hand_over_trials() {
     HostInputs::forget();
 }
 
-/// Removes the snapshots of a node that trial runs have left to the current run, and returns them.
+/// Removes the snapshots of a node that trial runs have left to the current run, and returns them. Those that were not
+/// handed over stay in the store.
 pub(crate) fn take_of_trials<T: Stored + Clone>(node: NodeId) -> Vec<T> {
     let take = |all: &mut Vec<Box<dyn Stored>>| Vec::from_iter(all.extract_if(.., |it| it.kind() == Kind::Trial(node)));
-    HANDED_OVER.with_borrow_mut(take).iter().filter_map(|entry| downcast(&**entry)).cloned().collect()
+    let mut all: Vec<T> = HANDED_OVER.with_borrow_mut(take).iter().filter_map(|it| downcast(&**it)).cloned().collect();
+    all.extend(find(|entry: &T| entry.kind() == Kind::Trial(node)));
+    all
 }
 
 /// How many more bytes of this kind can be kept without removing an entry of the same kind.

@@ -2,7 +2,7 @@
 //!
 //! `planner` decides what runs next, and its first comment has the whole order. `ledger` holds what is known. `driver`
 //! owns the threads and the clock. Each of its workers has a run without faults, its `trunk`, and branches from that
-//! for the attempts that it takes.
+//! for the attempts that it takes. After a command that ran out of time, `selecting` first searches with fewer tests.
 
 mod catalog;
 mod driver;
@@ -11,6 +11,7 @@ mod ledger;
 mod planner;
 mod reaim;
 mod runs;
+mod selecting;
 mod trunk;
 mod tuning;
 mod walk;
@@ -38,6 +39,7 @@ use tuning::{IDLE, SETTLE};
 pub use work::{Certainty, Dismissal, Event, Progress, SeedEnd, Workload};
 
 /// How an enumeration runs.
+#[derive(Clone, Copy)]
 pub struct EnumerationOptions<'a> {
     /// The number of threads.
     pub jobs: NonZeroUsize,
@@ -45,6 +47,10 @@ pub struct EnumerationOptions<'a> {
     pub shard: (u64, u64),
     /// Ends the enumeration when it is set.
     pub stop: &'a AtomicBool,
+    /// Whether a time limit will set that flag. Only then is it worth leaving tests out.
+    pub has_limit: bool,
+    /// Whether only pairs and duplicates are tried.
+    pub has_only_races: bool,
     /// What earlier commands have done, which decides the order of the attempts.
     pub history: &'a History,
     /// Follows the enumeration.
@@ -108,5 +114,7 @@ pub fn enumerate(
         return Ok(Enumerated { results, ..Enumerated::default() });
     }
     let stepping = Stepping { idle: IDLE, settle: SETTLE, follows_loopback: true, ..Stepping::default() };
-    Ok(driver::run(Runs::new(runner, scenario, plan, stepping, options.stop)?, options))
+    let mut runs = Runs::new(runner, scenario, plan, stepping, options.stop)?;
+    runs.has_only_races = options.has_only_races;
+    Ok(selecting::search(&runs, options))
 }

@@ -223,6 +223,33 @@ pub fn shrink_tests(
     })
 }
 
+/// The scenario of a reproducer that needs no shrinking, for this reason. This makes no run.
+///
+/// # Errors
+/// The reproducer has no failure.
+pub fn as_it_is(runner: &dyn Runner, reproducer: &Reproducer, why: &str) -> Result<ShrunkScenario, ShrinkError> {
+    let failure = reproducer.verdict.clone().ok_or(ShrinkError::NoFailure)?;
+    let mut scenario = with_explicit_plan(&reproducer.scenario, &reproducer.plan);
+    scenario.failure = Some(failure.identity());
+    scenario.about = scenario_file::about(&scenario, &failure, reproducer, why);
+    Ok(ShrunkScenario {
+        before: Size::of(&scenario, runner.groups()),
+        after: Size::of(&scenario, runner.groups()),
+        scenario,
+        failure,
+        digest: reproducer.digest.unwrap_or_default(),
+        needed: Vec::new(),
+        is_certified: false,
+        doomed_from: None,
+        why: why.to_owned(),
+        why_without_nodes: why.to_owned(),
+        runs: 0,
+        events: 0,
+        interrupted: false,
+        seeds_changed: false,
+    })
+}
+
 fn shrink_on(
     (runner, pool): (&dyn Runner, &Pool),
     reproducer: &Reproducer,

@@ -20,7 +20,7 @@ use crate::experiment::{Experiment, FULL_FREEZE, Procedure, REPEATED_OUTAGES, SH
 use crate::points::{Occurrence, Point, points};
 use crate::record::{Step, StepCall, is_http, is_mutating};
 use crate::reference::{Reference, is_sql};
-use crate::results::{AttemptEnd, AttemptResult, CallResults, Injection, PointResult};
+use crate::results::{AttemptEnd, AttemptResult, CallResults, Injection, PointResult, Unjudged};
 use crate::write_routes::write_routes;
 use order::Pass;
 pub(crate) use pairs::may_race;
@@ -202,13 +202,15 @@ fn faults_at(reference: &Reference, point: &Point<'_>) -> Vec<(Pass, Injection)>
     let is_sent_in_step = call.seen.id > step.request.id;
     let is_awaited_write = point.does_work && is_mutating(call.seen.call.kind) && !call.is_background;
     let inserts = reference.writes_of(step).iter().any(|write| write.kind == WriteKind::Insert);
+    // A kill costs a boot. Without background work, it rarely shows more than a lost reply.
+    let pass_of_kill = if reference.has_background_work(step) { Pass::Rest } else { Pass::Last };
     let all = [
         (is_sent_in_step, if point.does_work { Pass::OutagesOfWrites } else { Pass::CheapFaults }, Injection::Outage),
         (takes_effect(step, call) || precedes_write(step, call), Pass::CheapFaults, Injection::LostReply),
         (is_awaited_write && inserts && step.is_http1(), Pass::CheapFaults, Injection::Duplicate),
         // All calls of HTTP/2 share a connection, which correct clients keep until TCP gives up.
         (call.seen.call.protocol == Some(Protocol::Http1), Pass::Rest, Injection::Silence),
-        (takes_effect(step, call) && point.does_work, Pass::Rest, Injection::Kill),
+        (takes_effect(step, call) && point.does_work, pass_of_kill, Injection::Kill),
     ];
     all.into_iter().filter(|(applies, ..)| *applies).map(|(_, pass, fault)| (pass, fault)).collect()
 }
@@ -271,6 +273,25 @@ pub fn attempts(reference: &Reference, services: &dyn Services) -> (Vec<Attempt>
     (attempts, results)
 }
 
+/// Removes all attempts but the pairs and the duplicates, and the points that have none of these.
+pub fn keep_races(attempts: &mut Vec<Attempt>, results: &mut CallResults) {
+    attempts.retain(|attempt| matches!(attempt.fault, Injection::Overtake | Injection::Duplicate));
+    let (all, mut places) = (std::mem::take(&mut results.points), BTreeMap::new());
+    for attempt in attempts {
+        let old = &all[attempt.place.0];
+        let place = *places.entry(attempt.place.0).or_insert_with(|| {
+            results.points.push(PointResult { attempts: Vec::new(), ..old.clone() });
+            results.points.len() - 1
+        });
+        results.points[place].attempts.push(old.attempts[attempt.place.1]);
+        attempt.place = (place, results.points[place].attempts.len() - 1);
+    }
+    let racing: BTreeSet<&String> = results.points.iter().map(|point| &point.route).collect();
+    for route in results.write_routes.iter_mut().filter(|it| !racing.contains(&it.route)) {
+        route.obstacle.get_or_insert(Unjudged::NoRace);
+    }
+}
+
 impl Attempt {
     /// What identifies it in a longer part of the same recording, even if its route has got another name there.
     #[must_use]
@@ -280,12 +301,16 @@ impl Attempt {
     }
 
     /// Whether it can be made before the recording has ended. Only the whole suite shows that no test uses a socket.
-    pub(crate) fn suits_a_part(&self, reference: &Reference) -> bool {
+    /// Within a test that goes on, the best partner of a request may still come.
+    pub(crate) fn suits_a_part(&self, reference: &Reference, has_test_ended: bool) -> bool {
+        if !has_test_ended && self.is_pair() && self.pass == Pass::First {
+            return false;
+        }
         let is_in_process = self.call.id == reference.record.steps[self.step].request.id;
         self.pass != Pass::Last && !self.is_thorough && !is_in_process
     }
 
-    /// Whether it is the most promising one of a route that changes data.
+    /// Whether it belongs to the first round of a route that changes data.
     #[must_use]
     pub fn is_first_of_route(&self) -> bool {
         self.pass <= Pass::First

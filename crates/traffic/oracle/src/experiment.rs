@@ -35,6 +35,9 @@ pub struct Stepping {
     pub follows_loopback: bool,
     /// How long the tests are frozen after a request that may start background work.
     pub settle: Span,
+    /// The tests that do not run, because earlier commands have shown that they add nothing.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub left_out: Vec<String>,
     /// What is done at one step.
     pub experiment: Option<Experiment>,
 }

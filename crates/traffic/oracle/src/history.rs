@@ -1,4 +1,6 @@
-//! What earlier commands have recorded and tried. It only orders the attempts, and never replaces one.
+//! What earlier commands have recorded and tried. It only orders the tests and the attempts, and never replaces one.
+
+mod test_map;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,8 +12,9 @@ use serde::{Deserialize, Serialize};
 use crate::attempts::Attempt;
 use crate::record::Step;
 use crate::reference::Reference;
+use test_map::TestMap;
 
-/// What earlier commands have recorded and tried. It consists of hashes, so it has no secrets.
+/// What earlier commands have recorded and tried. It consists of hashes, and of the names of tests.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct History {
@@ -19,6 +22,11 @@ pub struct History {
     /// Whether one of them has recorded the whole suite.
     knows_all_routes: bool,
     routes: BTreeMap<u64, Route>,
+    #[serde(default)]
+    tests: TestMap,
+    /// Whether the last one has ended before all its tests or runs were made.
+    #[serde(default)]
+    pub is_unfinished: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,6 +37,9 @@ struct Route {
     tried: BTreeMap<u64, u32>,
     /// The attempts that have shown a violation then, and whether that needed their repetition in the last pass.
     failed: BTreeMap<u64, bool>,
+    /// Whether it has an attempt that no command has made, or one that has failed.
+    #[serde(default)]
+    has_work_left: bool,
 }
 
 /// Why an attempt is made early or late. The most urgent reason is first.
@@ -53,6 +64,8 @@ pub enum Urgency {
 pub struct Trace {
     /// Whether the search is incomplete without it.
     pub is_required: bool,
+    /// Whether it lets two requests race.
+    pub is_pair: bool,
     /// Whether it has been made.
     pub is_tried: bool,
     /// Whether it has had all its runs.
@@ -152,6 +165,27 @@ impl History {
         attempts.map(urgency).collect()
     }
 
+    /// The tests that the next walk can leave out: those that a command has seen, except for the first of each route
+    /// with work left. If no route has any, each gets its first test.
+    #[must_use]
+    pub fn needless_tests(&self) -> Vec<String> {
+        let has_any_work = self.routes.values().any(|route| route.has_work_left);
+        self.tests.needless(&|route| !has_any_work || self.routes.get(&route).is_none_or(|it| it.has_work_left))
+    }
+
+    /// The names of the tests that any command has seen.
+    pub fn test_names(&self) -> impl Iterator<Item = &str> {
+        self.tests.names()
+    }
+
+    /// Notes that these tests have failed while others were left out. From now on, their groups stay together. Returns
+    /// whether that keeps more tests.
+    pub fn keep_groups(&mut self, groups: impl Iterator<Item = String>, contains: fn(&str, &str) -> bool) -> bool {
+        let before = self.needless_tests().len();
+        groups.for_each(|group| self.tests.keep(&|test| test == group || contains(&group, test)));
+        self.needless_tests().len() < before
+    }
+
     /// Adds a command that has recorded the whole suite or a part. Returns what all commands have covered, unless it is
     /// the first.
     pub fn add(
@@ -170,6 +204,7 @@ impl History {
         if !is_whole {
             self.routes.append(&mut earlier);
         }
+        self.tests.add(reference, is_whole);
         let mut joint = JointCoverage { earlier_commands: self.commands, ..JointCoverage::default() };
         self.commands = self.commands.saturating_add(1);
         self.knows_all_routes |= is_whole;
@@ -177,6 +212,7 @@ impl History {
         // Attempts in two tests can have the same key, and the one that has failed decides.
         let mut attempts = attempts.to_vec();
         attempts.sort_by_key(|(_, trace)| trace.violation.is_some());
+        let mut work_left = BTreeMap::new();
         for (attempt, trace) in attempts {
             let hash = route_of(reference, attempt.step);
             let route = self.routes.entry(hash).or_default();
@@ -186,6 +222,10 @@ impl History {
                 route.failed.remove(&attempt.key);
             }
             route.tried.extend(trace.is_tried.then_some((attempt.key, self.commands)));
+            let is_untried = (trace.is_required || trace.is_pair) && !route.tried.contains_key(&attempt.key);
+            let has_work = work_left.entry(hash).or_default();
+            *has_work |= is_untried || route.failed.contains_key(&attempt.key);
+            route.has_work_left = *has_work;
             changed.extend(new.contains_key(&hash).then_some(hash));
             joint.planned_runs += u64::from(trace.is_required);
             joint.runs += u64::from(trace.is_required && route.tried.contains_key(&attempt.key));

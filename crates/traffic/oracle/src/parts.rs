@@ -24,6 +24,8 @@ pub struct Parts {
     next: usize,
     /// The number of steps of the last part.
     length: usize,
+    /// Whether the part that is due ends with its test.
+    has_test_ended: bool,
 }
 
 impl Parts {
@@ -53,7 +55,8 @@ impl Parts {
             return false;
         }
         let steps = stepper.ended_steps();
-        let has_ended = stepper.has_test_ended(&steps[self.next]) || steps.len() >= self.next + READ_WITHIN;
+        self.has_test_ended = stepper.has_test_ended(&steps[self.next]);
+        let has_ended = self.has_test_ended || steps.len() >= self.next + READ_WITHIN;
         has_ended && steps.len() >= self.length + self.length / GROWS_BY_ONE_IN
     }
 
@@ -64,9 +67,12 @@ impl Parts {
         let is_usable = |step: &Step| !step.tests.iter().any(|test| reference.of_suite.failing_tests.contains(test));
         attempts.retain(|attempt| {
             let step = &steps[attempt.step];
-            attempt.step >= self.next && self.is_new(step) && is_usable(step) && attempt.suits_a_part(reference)
+            attempt.step >= self.next
+                && self.is_new(step)
+                && is_usable(step)
+                && attempt.suits_a_part(reference, self.has_test_ended)
         });
-        attempts.sort_by_key(|attempt| attempt.step);
+        attempts.sort_by_key(|attempt| Some(attempt.step).filter(|_| !attempt.is_first_of_route()));
         // A recording that is not used, as when the tests need TLS, has no attempts and leaves its routes new.
         for step in steps[self.next..].iter().filter(|step| is_usable(step) && reference.suits_settings()) {
             if self.is_new(step) {

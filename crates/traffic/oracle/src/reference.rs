@@ -155,6 +155,18 @@ impl Reference {
         self.record.tls_databases.iter().map(gap).collect()
     }
 
+    /// The names of the tests that have ended, in their order.
+    pub fn test_names(&self) -> impl Iterator<Item = &Arc<str>> {
+        self.record.tests.iter().filter(|test| test.round == 0 && !test.is_command).map(|test| &test.name)
+    }
+
+    /// How many steps precede the test of a step.
+    #[must_use]
+    pub fn steps_before_test(&self, index: usize) -> usize {
+        let steps = &self.record.steps;
+        steps[..index].iter().rposition(|other| !other.shares_test_with(&steps[index])).map_or(0, |last| last + 1)
+    }
+
     /// The number of its steps.
     #[must_use]
     pub fn steps(&self) -> usize {

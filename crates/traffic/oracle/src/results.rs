@@ -301,6 +301,9 @@ pub struct CallResults {
     /// The number of tests that have ended in that run.
     #[serde(default)]
     pub tests: u64,
+    /// The number of tests that were left out, because earlier commands have shown that they add nothing.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub left_out_tests: u64,
     /// The points, in the same order in every shard.
     pub points: Vec<PointResult>,
     /// The findings, in the order of their identities.
@@ -317,7 +320,18 @@ pub struct CallResults {
     pub gaps: Vec<Gap>,
 }
 
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
+fn is_zero(count: &u64) -> bool {
+    *count == 0
+}
+
 impl PointResult {
+    /// What identifies it.
+    #[must_use]
+    pub fn key(&self) -> ([String; 5], bool) {
+        ([&self.route, &self.status, &self.caller, &self.callee, &self.call].map(String::clone), self.is_empty)
+    }
+
     /// Whether all of its attempts have been made, except for those of the last pass.
     #[must_use]
     pub fn is_tried(&self) -> bool {

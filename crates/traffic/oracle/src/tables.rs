@@ -10,7 +10,7 @@ use crate::record::{Record, Step, StepCall};
 use crate::script::ComparedTable;
 
 /// A table into which this many routes insert is usually a log.
-const ROUTES_OF_LOG: usize = 5;
+pub(crate) const ROUTES_OF_LOG: usize = 5;
 
 /// Statements differ in their use of quotes and schemas.
 pub(crate) fn key_of(table: &Table) -> String {

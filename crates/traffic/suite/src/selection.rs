@@ -19,18 +19,40 @@ with open(HERE + "/select.txt") as file:
 selection["install"](Finder.waiting)
 "#;
 
-/// The path and the text of each hook, for a run of only these tests. If there is no name, all tests run.
+/// Some tests, by their reported names.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Selection {
+    /// The names. If there is none, all tests run.
+    pub names: Vec<String>,
+    /// Whether all tests but these run.
+    pub is_inverted: bool,
+}
+
+/// The path and the text of each hook, for a run of only these tests.
 #[must_use]
-pub fn files(names: &[String]) -> Vec<(&'static str, String)> {
+pub fn files(Selection { names, is_inverted }: &Selection) -> Vec<(&'static str, String)> {
     let mut files: Vec<_> = hooks::FILES.iter().map(|&(path, text)| (path, text.to_owned())).collect();
-    let ([python, node, ..], [_, ..]) = (&mut files[..], names) else { return files };
+    let ([python, node, ..], [_, ..]) = (&mut files[..], &names[..]) else { return files };
     python.1 += PYTHON_LOADER;
     node.1 += include_str!("selection/select.cjs");
     // The rest of a long name is a hash.
     let starts: Vec<String> = names.iter().map(|name| name.chars().take(LONGEST_NAME).collect()).collect();
     files.push(("/run/antithesis/select.txt", include_str!("selection/select.py").to_owned()));
-    files.push(("/run/antithesis/tests.txt", starts.join("\n")));
+    files.push((
+        if *is_inverted { "/run/antithesis/left-out.txt" } else { "/run/antithesis/tests.txt" },
+        starts.join("\n"),
+    ));
     files
+}
+
+/// The name of a test's file, or the closest to it that the name shows.
+#[must_use]
+pub fn group_of(test: &str) -> &str {
+    match ["::", " > "].iter().find_map(|separator| test.split_once(separator)) {
+        Some((file, _)) => file,
+        // unittest has the module, the class and the method. Go has the package and the test.
+        None => test.rsplitn(if go_test(test).is_some() { 2 } else { 3 }, '.').last().unwrap_or(test),
+    }
 }
 
 /// Whether a name is that of a file, a class or another group which contains this test.
@@ -66,9 +88,10 @@ fn go_pattern(names: &[String]) -> Option<String> {
 }
 
 /// The arguments of a test binary in Rust. `stated` are those that it has already.
-fn rust_filter(names: &[String], stated: &str) -> Vec<String> {
+fn rust_filter(Selection { names, is_inverted }: &Selection, stated: &str) -> Vec<String> {
     let mut filter: Vec<String> = names.iter().filter_map(|name| Some(name.split_once("::")?.1.to_owned())).collect();
     filter.retain(|path| !path.starts_with('-'));
+    filter.iter_mut().filter(|_| *is_inverted).for_each(|path| path.insert_str(0, "--skip="));
     if !(1..LONGEST_FILTER).contains(&filter.join("' '").len()) {
         return Vec::new();
     }
@@ -77,11 +100,12 @@ fn rust_filter(names: &[String], stated: &str) -> Vec<String> {
 }
 
 /// Gives the filters of Go and Rust to a command. If there is no name, it only makes Go print the names of all tests.
-pub fn add_filters(names: &[String], program: &str, args: &mut Vec<String>, env: &mut Vec<String>) {
+pub fn add_filters(selection: &Selection, program: &str, args: &mut Vec<String>, env: &mut Vec<String>) {
+    let (names, flag) = (&selection.names, if selection.is_inverted { "-test.skip" } else { "-test.run" });
     let (tool, pattern) = (program.rsplit('/').next().unwrap_or_default(), go_pattern(names));
-    let go_flag = pattern.map(|it| format!("-test.run={it}"));
+    let go_flag = pattern.map(|it| format!("{flag}={it}"));
     if let Some(stated) = env.iter_mut().find(|it| it.starts_with(ARGUMENTS)) {
-        for word in if tool == "go" { Vec::from_iter(go_flag) } else { rust_filter(names, stated) } {
+        for word in if tool == "go" { Vec::from_iter(go_flag) } else { rust_filter(selection, stated) } {
             *stated += &format!(" '{}'", word.replace('\'', r"'\''"));
         }
         return;
@@ -89,7 +113,7 @@ pub fn add_filters(names: &[String], program: &str, args: &mut Vec<String>, env:
     let (is_test, go_flag) =
         (args.iter().any(|it| it == "test"), go_flag.or(names.is_empty().then(|| "-test.v".to_owned())));
     if tool == "cargo" && is_test {
-        let filter = rust_filter(names, &args.join(" "));
+        let filter = rust_filter(selection, &args.join(" "));
         args.extend(args.iter().all(|it| it != "--").then(|| "--".to_owned()));
         args.extend(filter);
     } else if tool.ends_with(".test") || tool == "go" && is_test {
@@ -108,10 +132,26 @@ mod tests {
     use super::*;
 
     fn filtered(names: &[&str], command: &[&str], env: &[&str]) -> String {
+        filtered_by(names, false, command, env)
+    }
+
+    fn filtered_by(names: &[&str], is_inverted: bool, command: &[&str], env: &[&str]) -> String {
         let [names, mut args, mut env] =
             [names, &command[1..], env].map(|words| words.iter().map(|&word| word.to_owned()).collect::<Vec<_>>());
-        add_filters(&names, command[0], &mut args, &mut env);
+        add_filters(&Selection { names, is_inverted }, command[0], &mut args, &mut env);
         [args, env].concat().join(" ")
+    }
+
+    #[test]
+    fn go_and_rust_skip_the_tests_that_are_left_out() {
+        assert_eq!(filtered_by(&["shop.TestTotal"], true, &["./shop.test"], &[]), "-test.skip=^TestTotal$");
+        assert_eq!(filtered_by(&["shop::a::b"], true, &["cargo", "test"], &[]), "test -- --skip=a::b --exact");
+    }
+
+    #[test]
+    fn a_test_belongs_to_its_file() {
+        let tests = ["a/b.py::C::test_d", "a.js > b > c", "a.b.C.test_d", "example.com/a.TestB"];
+        assert_eq!(tests.map(group_of), ["a/b.py", "a.js", "a.b", "example.com/a"]);
     }
 
     #[test]

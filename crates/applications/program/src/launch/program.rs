@@ -8,6 +8,7 @@ use seedstorm_application::secrets::Secrets;
 use seedstorm_application::settings::{CpuLevel, MachineLimits, MountOptions, PROCESSORS};
 use seedstorm_base::rng::content_hash;
 use seedstorm_model::protocol::ParamError;
+use seedstorm_suite::selection::Selection;
 use seedstorm_supervisor::Command;
 
 use crate::facts::fact::Pattern;
@@ -48,8 +49,8 @@ pub struct Program {
     /// The commands that the orchestrator can start beside it.
     pub(crate) healthcheck: Option<Command>,
     pub(crate) tests: Vec<Command>,
-    /// The setting `run_tests`, for each of these tests to which it applies.
-    pub(crate) selections: Vec<Option<Vec<String>>>,
+    /// Which of their single tests run, for each of these commands that is filtered.
+    pub(crate) selections: Vec<Option<Selection>>,
     pub(crate) judged_exits: JudgedExits,
     /// Its identity with the first addresses of all machines, if its command or files may have later ones.
     pub(crate) first_identity: Option<u64>,

@@ -7,6 +7,7 @@ use seedstorm_application::settings::{ClientKind, RequestKind, Settings, Status,
 use seedstorm_application::spec::Naming;
 use seedstorm_base::time::Span;
 use seedstorm_model::protocol::ParamError;
+use seedstorm_suite::selection::Selection;
 use seedstorm_supervisor::{Command, sdk};
 
 use crate::facts::declared_facts;
@@ -154,11 +155,15 @@ impl Builder<'_> {
     }
 
     /// A machine without tests has none, so it shares its boot with the runs of all other selections.
-    fn selections(&self) -> Vec<Option<Vec<String>>> {
-        let Settings { test, tests, run_tests, .. } = self.settings;
-        let revealed = |names: &Vec<String>| names.iter().map(|name| self.secrets.reveal(name)).collect();
+    fn selections(&self) -> Vec<Option<Selection>> {
+        let Settings { test, tests, run_tests, stepping, .. } = self.settings;
+        let left_out = stepping.as_ref().map(|it| &it.left_out).filter(|names| !names.is_empty());
+        let selection = run_tests.as_ref().or(left_out).map(|names| Selection {
+            names: names.iter().map(|name| self.secrets.reveal(name)).collect(),
+            is_inverted: run_tests.is_none(),
+        });
         let times = test.iter().chain(tests.iter().map(|test| &test.when));
-        times.map(|&when| run_tests.as_ref().filter(|_| when != When::First).map(revealed)).collect()
+        times.map(|&when| selection.clone().filter(|_| when != When::First)).collect()
     }
 
     /// Whether clients send their requests to this node.

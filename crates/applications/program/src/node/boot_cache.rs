@@ -449,9 +449,9 @@ fn after(boot_params: &BootParams, turns: &[Rc<Turn>], checkpoints: Vec<Rc<Check
 
 /// The server of a checkpoint. The checkpoint becomes the latest in the store, or is removed if it cannot be restored.
 fn restore(checkpoint: &Rc<Checkpoint>) -> Option<Server> {
-    snapshots::take(|known| Rc::ptr_eq(known, checkpoint));
+    let was_stored = snapshots::take(|known| Rc::ptr_eq(known, checkpoint)).is_some();
     let server = checkpoint.snapshot.restore().inspect_err(|why| note_slowdown(UNSHARED, why)).ok()?;
-    if !checkpoint.is_of_other_purpose() {
+    if was_stored || !checkpoint.is_of_other_purpose() {
         snapshots::keep(Rc::clone(checkpoint)).ok()?;
     }
     Some(server)

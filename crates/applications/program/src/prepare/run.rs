@@ -33,7 +33,10 @@ pub(crate) fn context_for(scenario: &Scenario, plan: &FaultPlan, options: &RunOp
     let looks_inside = settings.stop_at.is_some() || settings.export.is_some() || settings.core_file.is_some();
     // A run that spares a file must share no snapshot with the ordinary run of its plan.
     let is_inspected = visitor.is_some() || capture.is_some() && looks_inside || settings.spared.is_some();
-    snapshots::hand_over_trials();
+    // A suite makes further trial runs for its seeds and its regression files.
+    if scenario.params.get("suite").is_none_or(|suite| *suite != true) {
+        snapshots::hand_over_trials();
+    }
     let mut forks = Vec::new();
     if !is_observed && !is_inspected {
         forks.extend(boot_ends);

@@ -185,16 +185,16 @@ impl Commands {
     pub(crate) fn start(
         &mut self,
         (id, task): (u32, Task),
-        (command, selected): (&Command, Option<&[String]>),
+        (command, selected): (&Command, Option<&selection::Selection>),
         since_on_wall: u64,
         machine: &mut Machine<NodeWorld>,
     ) -> Result<(), StartError> {
         let mut command = command.clone();
-        if let Some(names) = selected {
-            selection::add_filters(names, &command.program, &mut command.args, &mut command.env);
+        if let Some(selected) = selected {
+            selection::add_filters(selected, &command.program, &mut command.args, &mut command.env);
         }
         if matches!(task, Task::Suite(_)) || selected.is_some() {
-            machine.world.provide_hooks(selected.unwrap_or_default());
+            machine.world.provide_hooks(selected.unwrap_or(&selection::Selection::default()));
             hooks::add_variables(
                 &mut command.env,
                 id,

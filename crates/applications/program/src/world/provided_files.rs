@@ -31,7 +31,7 @@ impl NodeWorld {
     }
 
     /// Puts the hooks for test runners into a directory that every machine has. They run these tests, or else all.
-    pub(crate) fn provide_hooks(&mut self, selected: &[String]) {
+    pub(crate) fn provide_hooks(&mut self, selected: &seedstorm_suite::selection::Selection) {
         for (path, text) in seedstorm_suite::selection::files(selected) {
             if self.files.at(path).is_none() {
                 self.install(path, FileKind::File, 0o644, &text);

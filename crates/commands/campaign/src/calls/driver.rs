@@ -20,6 +20,8 @@ use super::{Enumerated, EnumerationOptions};
 struct State<'a> {
     planner: Planner,
     catalog: Catalog<'a>,
+    /// Whether a test has run that was to be left out.
+    runs_all_tests: bool,
 }
 
 struct Driver<'a> {
@@ -41,7 +43,8 @@ impl Drop for StopsOnPanic<'_> {
 }
 
 pub(super) fn run<'a>(runs: Runs<'a>, options: &'a EnumerationOptions<'a>) -> Enumerated {
-    let state = Mutex::new(State { planner: Planner::new(options.jobs), catalog: Catalog::default() });
+    let state =
+        Mutex::new(State { planner: Planner::new(options.jobs), catalog: Catalog::default(), runs_all_tests: false });
     let driver =
         Driver { runs, options, started: Instant::now(), state, has_changed: Condvar::new(), memos: Memos::default() };
     thread::scope(|scope| {
@@ -51,17 +54,35 @@ pub(super) fn run<'a>(runs: Runs<'a>, options: &'a EnumerationOptions<'a>) -> En
         }
         driver.work(0);
     });
-    let State { planner, catalog } = &*locked(&driver.state);
+    let state @ State { planner, catalog, .. } = &*locked(&driver.state);
     let (ledger, mut history) = (planner.ledger(), options.history.clone());
-    let results = ledger.results();
+    let (mut results, progress) = (ledger.results(), ledger.progress());
+    if state.is_selecting(&driver.runs) {
+        (results.has_reference, results.left_out_tests) = (false, driver.runs.stepping.left_out.len() as u64);
+    }
     let is_whole = results.has_reference && !results.gaps.iter().any(|gap| matches!(gap, Gap::FailedRun(_)));
+    history.is_unfinished = !results.has_reference || progress.left + progress.pairs_left > 0;
     Enumerated {
         joint_coverage: catalog.add_to(&mut history, &ledger.traces(), is_whole),
         results,
         failed_tests: ledger.failed_tests().clone(),
-        progress: ledger.progress(),
+        progress,
         time_of_attempts: planner.time_of_attempts() / options.jobs.get() as u32,
         history,
+    }
+}
+
+impl State<'_> {
+    /// Whether the walk leaves tests out. A runner that cannot do that runs them all.
+    fn is_selecting(&self, runs: &Runs<'_>) -> bool {
+        !runs.stepping.left_out.is_empty() && !self.runs_all_tests
+    }
+
+    /// A walk of some tests makes way for that of all when one of its tests fails, and has no last pass.
+    fn is_over(&self, runs: &Runs<'_>) -> bool {
+        let planner = &self.planner;
+        let makes_way = || !planner.ledger().failed_tests().is_empty() || planner.has_only_last_pass();
+        planner.is_done() || self.is_selecting(runs) && makes_way()
     }
 }
 
@@ -102,7 +123,7 @@ impl<'a> Driver<'a> {
     /// Waits for the next work. The state stays locked, so that the catalog has what the planner has just assumed.
     fn next(&self, worker: Worker) -> Option<(Work, MutexGuard<'_, State<'a>>)> {
         let mut state = locked(&self.state);
-        while !self.options.stop.load(Ordering::Relaxed) && !state.planner.is_done() {
+        while !self.options.stop.load(Ordering::Relaxed) && !state.is_over(&self.runs) {
             if let Some(work) = state.planner.next(worker, self.started.elapsed()) {
                 return Some((work, state));
             }
@@ -122,6 +143,7 @@ impl<'a> Driver<'a> {
             Ok(None) => None,
             Ok(Some(Reached { recordings, attempts, results })) => {
                 recordings.into_iter().for_each(|(runs, recorded)| state.catalog.add_recording(&runs, recorded));
+                state.runs_all_tests |= state.catalog.has_any_test(&self.runs.stepping.left_out);
                 Some(state.catalog.plan(attempts, results, self.options))
             }
             Err(Halt::Stopped) => return (WorkResult::Stopped, state),

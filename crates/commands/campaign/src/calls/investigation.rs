@@ -2,6 +2,7 @@
 //!
 //! A later check of an attempt takes the same steps as the first, and finds the runs of that one in its memo.
 
+mod confirmation;
 mod memo;
 mod scripts;
 
@@ -20,7 +21,7 @@ use seedstorm_oracle::rules::{Objection, is_suspect, is_worth_retrying, judge};
 
 use super::Observer;
 use super::catalog::Recording;
-use super::runs::{Finished, Halt};
+use super::runs::{Finished, Halt, Runs};
 use super::trunk::Trunk;
 use super::work::{Assignment, Certainty, Check, Checked, Conclusion, Dismissal, Observation};
 use memo::Memo;
@@ -31,6 +32,9 @@ const SHORTER_FREEZES: [Span; 2] = [Span::secs(50), Span::secs(8)];
 /// How many pairs of runs with and without the fault must agree that it makes a test fail. Each further pair has
 /// another short freeze, and with it other random numbers, so that a flaky test is not taken for a false success.
 const AGREEING_PAIRS: u64 = 4;
+
+/// The settings and the fault of a run.
+type Setup<'a> = (&'a Runs<'a>, &'a FaultEntry);
 
 pub(super) struct Investigation<'a, 'r> {
     attempt: &'a Attempt,
@@ -220,7 +224,8 @@ impl<'a, 'r> Investigation<'a, 'r> {
     fn announce(&mut self, run: &Finished, found: &Objection) -> Result<bool, Halt> {
         let is_first = !self.work.known.has_equal(&found.finding);
         if is_first {
-            let finding = self.observe(run, found, Certainty::Suspected)?;
+            let (recording, fault) = (self.recording, self.fault.clone());
+            let finding = self.observe((&recording.runs, &fault), run, found, Certainty::Suspected)?;
             self.work.known.unconfirmed.push(finding);
         }
         let is_searching = self.work.check == Check::Screen;
@@ -358,62 +363,46 @@ impl<'a, 'r> Investigation<'a, 'r> {
         self.report_pending()
     }
 
-    /// Repeats the pending experiments without shortcuts, and reports what they show. One run may confirm several
-    /// rules.
-    fn report_pending(&mut self) -> Result<Option<AttemptEnd>, Halt> {
-        let (mut end, mut last) = (None, None);
-        for (experiment, found) in std::mem::take(&mut self.pending) {
-            let same = |run: &Finished| {
-                objections(run).into_iter().find(|it| it.finding.identity() == found.finding.identity())
-            };
-            let plain = match last.take().filter(|earlier| same(earlier).is_some()) {
-                Some(earlier) => earlier,
-                None if self.is_known(&found) => {
-                    end = Some(AttemptEnd::Violated);
-                    continue;
-                }
-                None => self.recording.runs.plain(experiment, &self.fault)?,
-            };
-            if let Some(confirmed) = same(&plain) {
-                self.report(&plain, &confirmed)?;
-                end = Some(AttemptEnd::Violated);
-            } else {
-                end = end.max(self.unconfirmed(Dismissal::Confirmation));
-            }
-            last = Some(plain);
-        }
-        Ok(end)
+    fn report(&mut self, run: &Finished, found: &Objection) -> Result<(), Halt> {
+        let (recording, fault) = (self.recording, self.fault.clone());
+        self.report_of((&recording.runs, &fault), run, found)
     }
 
-    fn report(&mut self, run: &Finished, found: &Objection) -> Result<(), Halt> {
+    fn report_of(&mut self, setup: Setup<'_>, run: &Finished, found: &Objection) -> Result<(), Halt> {
         if !self.is_known(found) {
-            let finding = self.observe(run, found, Certainty::Established)?;
+            let finding = self.observe(setup, run, found, Certainty::Established)?;
             self.work.known.add_finding(finding);
         }
         Ok(())
     }
 
     /// Has the reproducer of a finding saved, and adds the finding to the result of this check.
-    fn observe(&mut self, run: &Finished, found: &Objection, certainty: Certainty) -> Result<CallFinding, Halt> {
+    fn observe(
+        &mut self,
+        setup: Setup<'_>,
+        run: &Finished,
+        found: &Objection,
+        certainty: Certainty,
+    ) -> Result<CallFinding, Halt> {
         let mut finding = self.finding(found);
         let is_accepted = self.observer.is_accepted(&finding);
         if !is_accepted {
-            self.observer.save(&mut finding, &self.reproducer(run, found)?, certainty);
+            self.observer.save(&mut finding, &reproducer(setup, run, found)?, certainty);
         }
         self.checked.observations.push(Observation { finding: finding.clone(), certainty, is_accepted });
         Ok(finding)
     }
+}
 
-    fn reproducer(&self, run: &Finished, found: &Objection) -> Result<Reproducer, Halt> {
-        let rule = Some(found.finding.rule).filter(|&rule| rule != Rule::ProgramFailure);
-        let of_rule = rule.zip(run.finished_at).map(|(rule, at)| Failure {
-            property: rule.name().to_owned(),
-            kind: FailureKind::Safety,
-            at,
-            evidence: found.evidence(),
-        });
-        let experiment = run.comparison().map_or_else(|| run.experiment.clone(), Comparison::with_outcome);
-        let (experiment, verdict) = (Experiment { rule, ..experiment }, of_rule.or(run.outcome.failure()));
-        self.recording.runs.reproducer((&experiment, &self.fault), &run.outcome, verdict)
-    }
+fn reproducer((runs, fault): Setup<'_>, run: &Finished, found: &Objection) -> Result<Reproducer, Halt> {
+    let rule = Some(found.finding.rule).filter(|&rule| rule != Rule::ProgramFailure);
+    let of_rule = rule.zip(run.finished_at).map(|(rule, at)| Failure {
+        property: rule.name().to_owned(),
+        kind: FailureKind::Safety,
+        at,
+        evidence: found.evidence(),
+    });
+    let experiment = run.comparison().map_or_else(|| run.experiment.clone(), Comparison::with_outcome);
+    let (experiment, verdict) = (Experiment { rule, ..experiment }, of_rule.or(run.outcome.failure()));
+    runs.reproducer((&experiment, fault), &run.outcome, verdict)
 }

@@ -65,7 +65,7 @@ pub(super) struct Ledger {
 
 impl Entry {
     pub(super) fn is_pair(&self) -> bool {
-        self.planned.kind == Kind::Pair
+        matches!(self.planned.kind, Kind::FirstPair | Kind::Pair)
     }
 
     /// Whether a part of the suite has planned it.

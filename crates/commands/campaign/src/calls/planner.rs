@@ -9,9 +9,10 @@
 //!
 //! 1. The first seed, if a test has failed in the recording. It shows whether the suite is broken.
 //! 2. The confirmation of a suspected violation, as long as none is confirmed, because that decides the exit code. It
-//!    waits until 50 requests or the whole suite are recorded.
-//! 3. The first attempt of each write route, and the attempts that have failed in an earlier command or whose route has
-//!    changed since. During the recording, they are left to the walker, which is already at their request.
+//!    waits until 50 requests or the whole suite are recorded, and the walker records these first.
+//! 3. The *first round* of each write route: its most promising fault, its race with itself, and its most promising
+//!    race with another request. Also the attempts that have failed in an earlier command, or whose route has changed
+//!    since. During the recording, they are left to the walker, which is already at their request.
 //! 4. The recording, if it is the walker.
 //! 5. Of further attempts, pairs of racing requests, further confirmations and the first four seeds, the kind that is
 //!    furthest behind its share of the time. Further attempts get two shares, and each other kind one. Checks of
@@ -120,7 +121,8 @@ fn first_check(entry: &Entry, index: usize, knows_all: bool) -> (Lane, Order, Ch
     let lane = match (kind, urgency) {
         (_, Urgency::Failed) => Lane::Leading,
         _ if is_superseded => Lane::Last,
-        (Kind::Pair, _) => Lane::Pairs,
+        (Kind::FirstPair, Urgency::NewCall | Urgency::Untried) => Lane::Leading,
+        (Kind::FirstPair | Kind::Pair, _) => Lane::Pairs,
         (Kind::Optional, Urgency::NewCall) => Lane::Leading,
         (Kind::Optional, _) => Lane::Last,
         (Kind::First, Urgency::Untried) => Lane::Leading,
@@ -178,6 +180,12 @@ impl Planner {
         [Lane::Leading, Lane::Attempts].iter().filter_map(|lane| self.spent.get(lane)).map(|spent| spent.all).sum()
     }
 
+    /// Whether only the last pass is left.
+    pub(super) fn has_only_last_pass(&self) -> bool {
+        let is_busy = self.running.values().any(|it| !matches!(it.lane, Some(Lane::Seeds | Lane::Last)));
+        self.ledger.knows_all() && !is_busy && self.queues.iter().all(|(lane, it)| *lane == Lane::Last || it.is_empty())
+    }
+
     /// Whether no worker will get any further work.
     pub(super) fn is_done(&self) -> bool {
         let is_busy = self.running.values().any(|running| running.lane != Some(Lane::Seeds));
@@ -223,6 +231,9 @@ impl Planner {
         if let Some((&(order, entry), _)) = queue(Lane::Confirmations).find(|((_, entry), _)| deciding.contains(entry))
         {
             return Some(Choice::Check(Lane::Confirmations, order, entry));
+        }
+        if worker == self.walker && !may_confirm && !self.ledger.deciding_suspects().is_empty() {
+            return Some(Choice::Walk);
         }
         if knows_all || worker == self.walker {
             if let Some(leading) = first_in(Lane::Leading) {

@@ -51,11 +51,12 @@ fn with_new_controls(
     let why = |_| Halt::Failed(format!("the data after {} cannot be compared any more", experiment.route));
     let mut expected = script.controls(&mut play)?.map_err(why)?.expected;
     script.expected.iter().for_each(|stored| expected.keep_columns_of(stored));
+    expected.is_invisible = script.expected.as_ref().is_some_and(|stored| stored.is_invisible);
     Ok(Script { expected: Some(expected), ..script.clone() })
 }
 
 /// Replaces the numbers and the usual results in an experiment and its fault.
-fn renew(trunk: &mut Trunk<'_>, experiment: &mut Experiment, entry: &mut FaultEntry) -> Result<(), Reaimed> {
+pub(super) fn renew(trunk: &mut Trunk<'_>, experiment: &mut Experiment, entry: &mut FaultEntry) -> Result<(), Reaimed> {
     if let Fault::Request(fault) = &mut entry.kind {
         (*experiment, *fault) = aim(&record(trunk)?.reference, experiment, fault).map_err(Reaimed::Gone)?;
     }

@@ -19,6 +19,7 @@ use seedstorm_oracle::experiment::{Experiment, Stepping};
 use seedstorm_oracle::record::{Played, Record};
 
 use crate::revision::revision;
+use crate::selection::with_tests;
 
 /// The virtual time that a run may take. The stepper ends it much earlier.
 const LONGEST_RUN: Span = Span::secs(7 * 86_400);
@@ -62,6 +63,8 @@ pub(super) struct Runs<'a> {
     plan: FaultPlan,
     /// The settings of all runs. They have no experiment.
     pub(super) stepping: Stepping,
+    /// Whether only pairs and duplicates are tried.
+    pub(super) has_only_races: bool,
     stop: &'a AtomicBool,
 }
 
@@ -89,7 +92,7 @@ impl<'a> Runs<'a> {
             large_suite::restore_later_tests(settings);
         })?;
         let plan = FaultPlan { boot: plan.boot, ..FaultPlan::without_faults(plan.seeds) };
-        Ok(Self { runner, scenario, plan, stepping, stop })
+        Ok(Self { runner, scenario, plan, stepping, has_only_races: false, stop })
     }
 
     pub(super) fn application(&self) -> Result<Application, ScenarioError> {
@@ -138,10 +141,16 @@ impl<'a> Runs<'a> {
         Self { stepping, ..self.clone() }
     }
 
-    /// Runs an experiment from the boot, without snapshots or other shortcuts.
-    pub(super) fn plain(&self, experiment: Experiment, fault: &FaultEntry) -> Result<Finished, Halt> {
+    /// The same runs with only these tests.
+    pub(super) fn with_tests(&self, names: &[String]) -> Self {
+        let stepping = Stepping { left_out: Vec::new(), ..self.stepping.clone() };
+        Self { scenario: with_tests(&self.scenario, names), ..self.with(stepping) }
+    }
+
+    /// Runs an experiment from the end of the boot, as its reproducer does.
+    pub(super) fn whole(&self, experiment: Experiment, fault: &FaultEntry) -> Result<Finished, Halt> {
         let (scenario, plan) = self.setup(Some((&experiment, fault)))?;
-        self.finish(self.runner.start(&scenario, plan, true)?, experiment)
+        self.finish(self.runner.start(&scenario, plan, false)?, experiment)
     }
 
     /// The reproducer of a run that had this outcome, and that is to be judged by the rule of this experiment.

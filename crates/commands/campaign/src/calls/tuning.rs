@@ -17,6 +17,10 @@ pub(super) const SHORT_SETTLE: Span = Span::secs(1);
 /// show that a write is bookkeeping, such as that of `last_seen`, and `--fail-fast` would end the command before it.
 pub(super) const FEWEST_STEPS_TO_CONFIRM: usize = 50;
 
+/// A violation is confirmed with its test alone if at least this many steps precede that. The test then needs a
+/// recording of its own, which takes about as long.
+pub(super) const FEWEST_STEPS_TO_SKIP: usize = 20;
+
 /// The shares of the time, once each write route has had its first attempt. Single faults are the most numerous, and
 /// get as much as two others. Without a share, a suite with hundreds of them would never race a pair.
 pub(super) const SHARE_OF_ATTEMPTS: u32 = 2;

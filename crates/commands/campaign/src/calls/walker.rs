@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use seedstorm_oracle::attempts::{Attempt, attempts};
+use seedstorm_oracle::attempts::{Attempt, attempts, keep_races};
 use seedstorm_oracle::results::{CallResults, Gap};
 
 use super::runs::{Halt, Runs};
@@ -37,7 +37,10 @@ pub(super) struct Reached<'a> {
 
 impl<'a> Reached<'a> {
     fn of(runs: &Runs<'a>, recorded: Recorded) -> Result<Self, Halt> {
-        let (attempts, mut results) = attempts(&recorded.reference, &runs.application()?);
+        let (mut attempts, mut results) = attempts(&recorded.reference, &runs.application()?);
+        if runs.has_only_races {
+            keep_races(&mut attempts, &mut results);
+        }
         if runs.stepping.settle != SETTLE {
             results.add_gap(Gap::ShortSettle(runs.stepping.settle));
         }

@@ -106,6 +106,8 @@ pub(super) struct Planned {
 pub(super) enum Kind {
     /// The most promising attempt of a write route.
     First,
+    /// Its race with itself, or its most promising one with another request.
+    FirstPair,
     Further,
     Pair,
     /// One that others have probably made needless. It waits for the last pass.

@@ -174,7 +174,7 @@ impl CallCounts {
 }
 
 /// How far an enumeration had got when its time ran out.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Incomplete {
     /// The number of runs with a broken call that were made.
@@ -183,6 +183,12 @@ pub struct Incomplete {
     pub planned_runs: Option<u64>,
     /// The real time that the remaining runs would take at the speed of the others, if there were any.
     pub seconds_left: Option<u64>,
+    /// Whether the tests take seconds each.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_slow_tests: bool,
+    /// Whether the next command can go on where this one has ended.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_cache: bool,
 }
 
 impl Incomplete {
@@ -192,7 +198,12 @@ impl Incomplete {
     pub fn of(calls: &CallResults, [runs, planned, left]: [u64; 3], spent: Duration) -> Option<Self> {
         let seconds_left = (runs > 0).then(|| (spent.as_secs_f64() / runs as f64 * left as f64).ceil() as u64);
         let is_known = calls.has_reference || has_no_point(calls);
-        (left > 0 || !is_known).then_some(Self { runs, planned_runs: is_known.then_some(planned), seconds_left })
+        (left > 0 || !is_known).then_some(Self {
+            runs,
+            planned_runs: is_known.then_some(planned),
+            seconds_left,
+            ..Self::default()
+        })
     }
 }
 

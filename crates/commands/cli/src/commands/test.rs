@@ -74,9 +74,9 @@ pub(crate) struct Args {
     /// suite with at least 100 tests]
     #[arg(long, value_name = "N")]
     recheck_every: Option<u64>,
-    /// Use only these faults: `timing` delays threads, `calls` breaks each call once, and the others are the presets of
-    /// `gate` [default: timing and calls]
-    #[arg(long, value_name = "LEVEL", value_parser = ["none", "timing", "calls", "mild", "default", "harsh", "severe"])]
+    /// Use only these faults: `timing` delays threads, `calls` breaks each call once and lets requests race, `races` does
+    /// only the latter, and the others are the presets of `gate` [default: timing and calls]
+    #[arg(long, value_name = "LEVEL", value_parser = ["none", "timing", "calls", "races", "mild", "default", "harsh", "severe"])]
     faults: Option<String>,
     #[command(flatten)]
     accept: AcceptArgs,
@@ -141,6 +141,7 @@ impl Args {
         match self.faults.as_deref() {
             None if self.seed.is_none() => SuiteFaults::SeedsAndCalls,
             Some("calls") => SuiteFaults::Calls,
+            Some("races") => SuiteFaults::Races,
             None | Some("none" | "timing") => SuiteFaults::Seeds,
             Some(level) => SuiteFaults::Preset(level.to_owned()),
         }
@@ -158,7 +159,7 @@ impl Args {
     fn count(&self) -> Option<u64> {
         // Each shard runs at least one, which shows whether the tests pass.
         let by_default = match (self.suite_faults(), self.shard.map(|shard| shard.of)) {
-            (SuiteFaults::Calls, shards) => shards.or(Some(1)),
+            (SuiteFaults::Calls | SuiteFaults::Races, shards) => shards.or(Some(1)),
             (SuiteFaults::SeedsAndCalls, Some(shards)) => Some(shards.max(FIRST_SEEDS)),
             _ => None,
         };
@@ -177,8 +178,9 @@ impl Args {
         accepted.extend(self.accept.read(document.file().unwrap_or_default())?);
         note_origin(&document, console);
         // The document already has the level timing, with the file's limits on the delays.
-        let preset =
-            FaultLevelArgs { level: self.faults.clone().filter(|level| level != "timing" && level != "calls") };
+        let preset = FaultLevelArgs {
+            level: self.faults.clone().filter(|level| !["timing", "calls", "races"].contains(&level.as_str())),
+        };
         preset.apply(&mut document)?;
         if self.suite_faults() == SuiteFaults::SeedsAndCalls {
             document.value_mut()["params"]["short_trial"] = true.into();

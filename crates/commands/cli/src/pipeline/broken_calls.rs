@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use seedstorm_base::rng::{RngKey, Seed};
 use seedstorm_campaign::accept;
@@ -12,10 +13,10 @@ use seedstorm_campaign::campaign::call_summary::{CallCounts, Incomplete, has_no_
 use seedstorm_kernel::scenario::Reproducer;
 use seedstorm_oracle::history::JointCoverage;
 use seedstorm_oracle::label::Label;
-use seedstorm_oracle::results::{CallFinding, CallResults};
+use seedstorm_oracle::results::{CallFinding, CallResults, Rule};
 
 use super::budget::TimeLimit;
-use super::campaign::Campaign;
+use super::campaign::{Campaign, SuiteFaults};
 use super::case::{Case, Kind, Pipeline};
 use super::follow_up::MOST_REPORTS;
 use super::history_file::HistoryFile;
@@ -25,6 +26,9 @@ use super::trial::Trial;
 use crate::report::files::REPRODUCER_SUFFIX;
 use crate::terminal::error::CliError;
 use crate::terminal::events::{Activity, Event};
+
+/// If the tests take this long on average, with their attempts, a script of plain requests gets further.
+const SLOW_TEST: Duration = Duration::from_secs(2);
 
 /// What the stage has found.
 #[derive(Default)]
@@ -40,6 +44,8 @@ pub(super) struct BrokenCalls {
     /// The tests that have failed in the recording, and are not accepted.
     pub(super) failed_tests: BTreeSet<String>,
     pub(super) error: Option<CliError>,
+    /// The identities of the findings that the user has been told of.
+    told: BTreeSet<(Rule, String, String)>,
 }
 
 /// The stage while it runs.
@@ -73,8 +79,16 @@ pub(super) fn run(
     let loaded = history_file.as_ref().map(HistoryFile::load).transpose();
     let history = &loaded.inspect_err(|why| listener.on(Event::NoHistory(why))).ok().flatten().unwrap_or_default();
     let stage = Stage { campaign, pipeline, seeds, found: Mutex::default() };
-    let enumeration =
-        EnumerationOptions { jobs: options.jobs, shard, stop: budget.calls_flag(), history, observer: &stage };
+    let enumeration = EnumerationOptions {
+        jobs: options.jobs,
+        shard,
+        stop: budget.calls_flag(),
+        has_limit: !matches!(campaign.limit, TimeLimit::None),
+        has_only_races: suite.faults == SuiteFaults::Races,
+        history,
+        observer: &stage,
+    };
+    let began = (campaign.clock.now)();
     listener.on(Event::Began(Activity::Recording));
     let enumerated = (suite.enumerate)(job.runner, &scenario, &plan, &enumeration);
     let mut found = std::mem::take(&mut *stage.found());
@@ -89,12 +103,15 @@ pub(super) fn run(
     let is_cancelled = budget.is_interrupted() || options.fail_fast && found.has_violation || has_ended;
     if !is_cancelled && !matches!(campaign.limit, TimeLimit::None) {
         let Progress { made, planned, left, .. } = progress;
-        found.incomplete = Incomplete::of(&results, [made, planned, left], time_of_attempts);
+        let time_of_test = (campaign.clock.now)().saturating_duration_since(began) / results.tests.max(1) as u32;
+        let (has_slow_tests, has_cache) = (!results.has_reference && time_of_test >= SLOW_TEST, history_file.is_some());
+        let incomplete = Incomplete::of(&results, [made, planned, left], time_of_attempts);
+        found.incomplete = incomplete.map(|it| Incomplete { has_slow_tests, has_cache, ..it });
     }
     if has_no_point(&results) && !campaign.has_only_calls() {
         listener.on(Event::NoCallToBreak(&results));
     }
-    if progress.planned > 0 {
+    if progress.planned + progress.pairs_left > 0 || results.tests > 0 && history.is_unfinished {
         found.joint_coverage = joint_coverage;
         if let Some(Err(why)) = history_file.map(|file| file.save(&history)) {
             listener.on(Event::NoHistory(&why));
@@ -117,7 +134,8 @@ impl Stage<'_> {
         }
         let key = RngKey::new(Seed(finding.rank.into())).fold_in_str(&finding.route).fold_in_str(&finding.variant);
         let name = format!("{}-{:06x}{mark}{REPRODUCER_SUFFIX}", name_part(&finding.name()), key.bits() >> 40);
-        let case = self.pipeline.save(Kind::Call, &name, reproducer)?;
+        let kind = Kind::Call { is_race: matches!(finding.rule, Rule::LostUpdate | Rule::RequestRace) };
+        let case = self.pipeline.save(kind, &name, reproducer)?;
         finding.details.push(Label::Replay.row(case.kept.replay.clone()));
         finding.reproducer = Some(case.kept.reproducer.clone());
         Ok(case)
@@ -154,6 +172,16 @@ impl Observer for Stage<'_> {
     }
 
     fn on(&self, event: &calls::Event) {
+        // The search with all tests shows again what the one with some has.
+        if let calls::Event::Found(finding, Certainty::Established) = event {
+            let (rule, route, variant) = finding.identity();
+            if !self.found().told.insert((rule, route.to_owned(), variant.to_owned())) {
+                return;
+            }
+        }
+        if let calls::Event::Dismissed(finding, _) = event {
+            self.found().told.retain(|(rule, route, variant)| (*rule, &**route, &**variant) != finding.identity());
+        }
         self.pipeline.listener.on(Event::Search(event));
     }
 

@@ -94,6 +94,8 @@ pub(crate) enum SuiteFaults {
     Preset(String),
     /// The seeds have no faults, and only show whether the tests pass.
     Calls,
+    /// The same, but only pairs and duplicates are tried.
+    Races,
     SeedsAndCalls,
 }
 
@@ -149,7 +151,7 @@ impl<'a> Campaign<'a> {
     }
 
     pub(super) fn has_only_calls(&self) -> bool {
-        self.suite.as_ref().is_some_and(|suite| suite.faults == SuiteFaults::Calls)
+        self.suite.as_ref().is_some_and(|suite| matches!(suite.faults, SuiteFaults::Calls | SuiteFaults::Races))
     }
 }
 
@@ -170,7 +172,7 @@ impl Suite {
 
 impl SuiteFaults {
     pub(crate) fn breaks_calls(&self) -> bool {
-        matches!(self, Self::Calls | Self::SeedsAndCalls)
+        matches!(self, Self::Calls | Self::Races | Self::SeedsAndCalls)
     }
 }
 

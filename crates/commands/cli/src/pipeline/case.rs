@@ -30,8 +30,8 @@ pub(super) enum Kind {
     Run { seed: Seed, branch: Option<u64> },
     /// A test of a suite, in the runs of this finding.
     Test(Box<Finding>),
-    /// A run with a broken call.
-    Call,
+    /// A run with a broken call, or with two requests at once.
+    Call { is_race: bool },
 }
 
 pub(crate) struct Case {
@@ -55,7 +55,7 @@ impl Case {
         match &self.kind {
             Kind::Run { seed, .. } => *seed,
             Kind::Test(finding) if self.reproducer.seed.is_some() => finding.cheapest.seed,
-            Kind::Test(_) | Kind::Call => Seed(0),
+            Kind::Test(_) | Kind::Call { .. } => Seed(0),
         }
     }
 
@@ -129,7 +129,7 @@ impl<'a> Pipeline<'a> {
 
     pub(super) fn save(&self, kind: Kind, name: &str, reproducer: Reproducer) -> Result<Case, CliError> {
         let kept = self.write(name, &reproducer)?;
-        let is_repeated = matches!(kind, Kind::Call);
+        let is_repeated = matches!(kind, Kind::Call { .. });
         Ok(Case { kind, reproducer, kept, is_repeated, outcome: None, known: None, differed: None })
     }
 

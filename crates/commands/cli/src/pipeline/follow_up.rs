@@ -189,10 +189,19 @@ impl Pipeline<'_> {
     }
 
     /// Removes the tests that a failure of a suite does not need. Returns whether the time was enough for that.
-    fn shrink_tests(&self, Case { reproducer, kept, .. }: &mut Case, time: Option<Duration>) -> Result<bool, CliError> {
+    fn shrink_tests(
+        &self,
+        Case { kind, reproducer, kept, .. }: &mut Case,
+        time: Option<Duration>,
+    ) -> Result<bool, CliError> {
         let (runner, stop) = (self.job.runner, self.budget.final_flag());
         let deadline = Instant::now() + time.unwrap_or_default();
-        let shrunk = match shrink::shrink_tests(runner, (reproducer, kept.why.as_deref()), deadline, stop) {
+        // A race needs only its two requests, and its confirmation has already tried its test alone.
+        let result = match kind {
+            Kind::Call { is_race: true } => shrink::as_it_is(runner, reproducer, "two requests race"),
+            _ => shrink::shrink_tests(runner, (reproducer, kept.why.as_deref()), deadline, stop),
+        };
+        let shrunk = match result {
             Ok(shrunk) => shrunk,
             Err(error) => return Ok(error != ShrinkError::Interrupted),
         };

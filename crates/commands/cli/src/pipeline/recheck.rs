@@ -12,6 +12,7 @@ use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::campaign::Changes;
+use super::case::Case;
 use crate::terminal::error::CliError;
 use crate::terminal::shell::quote;
 use crate::terminal::{interrupt, test_process};
@@ -19,7 +20,7 @@ use seedstorm_application::secrets::Secrets;
 use seedstorm_application::stored;
 use seedstorm_base::json;
 use seedstorm_base::rng::Seed;
-use seedstorm_campaign::campaign::{DeterminismCheck, Job};
+use seedstorm_campaign::campaign::{DeterminismCheck, Job, Nondeterminism};
 use seedstorm_campaign::shipped;
 use seedstorm_kernel::activity;
 use seedstorm_kernel::panics::catch_panic;
@@ -86,10 +87,41 @@ pub(crate) fn compare_with_subprocess(
         Ok(command)
     };
     let processes = if job.is_expensive() { jobs } else { NonZeroUsize::MIN };
-    recheck.compare_with_subprocesses(processes, digests_of, stop).map_err(|error| {
-        let hint = "use --recheck-every 0 to disable this check";
-        CliError::input(format!("seeds cannot be re-run in another process: {error}; {hint}"))
-    })
+    recheck.compare_with_subprocesses(processes, digests_of, stop).map_err(|error| cannot_repeat(&error))
+}
+
+/// Repeats the run of a case from a fresh boot in another process. That checks determinism as well as any seed does, so
+/// the sampled seeds are then left out.
+pub(super) fn compare_reproducer(
+    case: &mut Case,
+    recheck: &mut DeterminismCheck,
+    stop: &AtomicBool,
+) -> Result<(), CliError> {
+    let Some(digest) = case.reproducer.digest.filter(|_| !test_process::is_test()) else { return Ok(()) };
+    let run = Reproducer { verdict: None, environment: None, ..case.reproducer.clone() };
+    let secrets = Secrets::of_scenario(&run.scenario).values();
+    let text = format!("{}\n{}\n", json::to_string(&run), json::to_string(&secrets));
+    let digests_of = |seeds: &[Seed]| {
+        let mut command = Command::new(std::env::current_exe()?);
+        command.args(["digests", "-"]).args(seeds.iter().map(Seed::to_string)).stdin(pipe_with(text.clone())?);
+        #[cfg(all(feature = "images", target_os = "linux", target_arch = "x86_64"))]
+        command.envs([seedstorm_image::pins_for_child()]);
+        Ok(command)
+    };
+    let mut own = DeterminismCheck { digests: vec![(case.seed(), digest)], ..DeterminismCheck::default() };
+    own.compare_with_subprocess(digests_of, stop).map_err(|error| cannot_repeat(&error))?;
+    if own.elsewhere > 0 {
+        recheck.digests.clear();
+    }
+    recheck.elsewhere += own.elsewhere;
+    let what = format!("the run of {} gives a different result in another process", case.kept.reproducer);
+    case.differed = case.differed.take().or(own.differed.pop().map(|it| Nondeterminism { what, ..it }));
+    Ok(())
+}
+
+fn cannot_repeat(error: &io::Error) -> CliError {
+    let hint = "use --recheck-every 0 to disable this check";
+    CliError::input(format!("seeds cannot be re-run in another process: {error}; {hint}"))
 }
 
 /// The two lines from which another process repeats the run of a seed.

@@ -88,7 +88,7 @@ fn note_missing_seeds(
     mut tests: BTreeSet<String>,
 ) {
     results.tally.suite.get_or_insert_default();
-    results.incomplete.get_or_insert(Incomplete { runs: 0, planned_runs: Some(0), seconds_left: None });
+    results.incomplete.get_or_insert(Incomplete { planned_runs: Some(0), ..Incomplete::default() });
     let failed = trial.tests.failed().map(|(_, name)| name).filter(|name| !lists_test(campaign.accepted(), name));
     tests.extend(failed.map(str::to_owned));
     if !tests.is_empty() {
@@ -206,11 +206,15 @@ impl<'a> Found<'a> {
         self.errors.extend(self.pipeline.explain_all(self.of_calls.iter_mut().collect(), self.pipeline.jobs).err());
     }
 
-    /// Repeats the sampled seeds in another process. Only then can their frequencies become what is usual.
+    /// Repeats the sampled seeds in another process, or the run of the first violation in their place. Only then can their frequencies become what is usual.
     fn check_determinism(&mut self) {
         let (Pipeline { job, jobs, budget, listener, .. }, check) = (self.pipeline, &mut self.results.recheck);
-        listener.on(Event::Began(Activity::Rechecking { seeds: check.digests.len() }));
         let stop = budget.final_flag();
+        if let Some(case) = self.of_calls.first_mut().filter(|_| self.campaign.options.sample.one_in > 0) {
+            listener.on(Event::Began(Activity::Rechecking { seeds: 1 }));
+            self.errors.extend(recheck::compare_reproducer(case, check, stop).err());
+        }
+        listener.on(Event::Began(Activity::Rechecking { seeds: check.digests.len() }));
         self.errors.extend(recheck::compare_with_subprocess(job, &self.campaign.changes, *jobs, check, stop).err());
         self.errors.extend(check.locate_difference(job, stop).err().map(CliError::from));
         if self.campaign.saves_frequencies && !budget.is_over() && self.results.verdict() == CampaignVerdict::Holds {

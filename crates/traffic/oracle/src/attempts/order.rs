@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use seedstorm_base::rng::content_hash;
 use seedstorm_wire::CallKind;
@@ -19,9 +20,11 @@ const MOST_AT_EACH_END: usize = 8;
 /// Each pass walks through the suite once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Pass {
-    /// The most promising attempt of each route that works in the background, or after a commit.
-    FirstAfterCommit,
-    /// The same for the other routes that change data.
+    /// The most promising fault of each route that reads and then writes, and its race with itself. The same for routes
+    /// that work in the background, or after a commit.
+    FirstOfLikely,
+    /// The most promising fault of the other routes that change data, and the most promising race of each route with
+    /// another request.
     First,
     OutagesAfterCommit,
     OutagesOfWrites,
@@ -91,6 +94,7 @@ fn postpone_repeated(attempts: &mut [Attempt], points: &[Point<'_>]) {
 
 /// An application that has done a part of the work, or has answered already, is likeliest to swallow an error.
 fn promote_promising(attempts: &mut [Attempt], reference: &Reference, points: &[Point<'_>]) {
+    let racing = promote_races(attempts, points);
     let mut best = BTreeMap::new();
     for (index, attempt) in attempts.iter_mut().enumerate().filter(|(_, it)| !it.is_optional()) {
         let Some(point) = points.get(attempt.place.0) else { continue };
@@ -109,8 +113,25 @@ fn promote_promising(attempts: &mut [Attempt], reference: &Reference, points: &[
         }
     }
     for (.., index, is_late) in best.into_values() {
-        attempts[index].pass = if is_late { Pass::FirstAfterCommit } else { Pass::First };
+        let is_likely = is_late || racing.contains(points[attempts[index].place.0].route);
+        attempts[index].pass = if is_likely { Pass::FirstOfLikely } else { Pass::First };
     }
+}
+
+/// Gives the first round one race of each route with itself, and one with another request. Returns the routes that race
+/// with themselves.
+fn promote_races<'a>(attempts: &mut [Attempt], points: &[Point<'a>]) -> BTreeSet<&'a Arc<str>> {
+    let mut best = BTreeMap::new();
+    for (index, attempt) in attempts.iter().enumerate() {
+        let (Pass::Pairs(partner), Some(race)) = (attempt.pass, &attempt.race) else { continue };
+        let order = (!race.is_promising, partner, index);
+        let known = best.entry((points[attempt.place.0].route, partner == Partner::Itself)).or_insert(order);
+        *known = order.min(*known);
+    }
+    for (&(_, is_itself), &(.., index)) in &best {
+        attempts[index].pass = if is_itself { Pass::FirstOfLikely } else { Pass::First };
+    }
+    best.into_keys().filter(|&(_, is_itself)| is_itself).map(|(route, _)| route).collect()
 }
 
 /// Sorts the attempts of a schedule. The first of its points are these.

@@ -7,10 +7,10 @@ use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::Span;
 use seedstorm_model::fault::FaultEntry;
 use seedstorm_proxy::SeenCall;
-use seedstorm_wire::CallKind;
+use seedstorm_wire::{CallKind, TableUse, WriteKind};
 
 use super::order::Pass;
-use super::pairs::{Pair, pairs, writes_of};
+use super::pairs::{Pair, Partner, pairs, writes_of};
 use super::{Attempt, Schedule, locate};
 use crate::controls::Probe;
 use crate::experiment::{FULL_FREEZE, SHORT_FREEZE};
@@ -19,7 +19,7 @@ use crate::record::{Step, StepCall};
 use crate::reference::{Reference, is_sql};
 use crate::results::Injection;
 use crate::script::{ComparedTable, Order, Reading, Request, Script, Send};
-use crate::tables::{foreground, key_of, may_be_written_by};
+use crate::tables::{changed_in, foreground, key_of, may_be_written_by};
 
 /// How long after the last request of a script the reading begins, unless there is work in the background.
 const READ_AFTER: Span = Span::secs(2);
@@ -42,6 +42,8 @@ pub(super) struct Race {
     holds: [Vec<(SeenCall, u32)>; 2],
     /// A hash of the second request.
     pub(super) partner: u64,
+    /// Whether the first request is held before it changes old rows of a table in which the second does that too.
+    pub(super) is_promising: bool,
     /// The positions of the steps whose tables are compared. All pairs of one step have the same, and so can share
     /// their controls.
     steps: Arc<[usize]>,
@@ -144,6 +146,14 @@ fn time_to_read(reference: &Reference, steps: &[&Step]) -> Span {
     }
 }
 
+fn overwrites(pair: &Pair<'_>) -> bool {
+    let changes_old_rows = |used: &&TableUse| used.write != Some(WriteKind::Insert);
+    let of_second: BTreeSet<String> =
+        changed_in(pair.second).filter(changes_old_rows).map(|it| key_of(&it.table)).collect();
+    let mut held = pair.holds.iter().copied().flat_map(may_be_written_by).filter(changes_old_rows);
+    held.any(|used| of_second.contains(&key_of(&used.table)))
+}
+
 /// The races of the pairs that have the same first request.
 fn races(reference: &Reference, of_step: &[Pair<'_>]) -> Vec<Race> {
     let (all, index) = (&reference.record.steps, of_step[0].index);
@@ -157,6 +167,7 @@ fn races(reference: &Reference, of_step: &[Pair<'_>]) -> Vec<Race> {
         other: pair.other.clone(),
         holds: [located(&all[index], &pair.holds), located(pair.second, &pair.holds_of_second)],
         partner: content_hash(&(pair.second.request.id.0, pair.other.as_ref().map(|it| (&it.line, &it.body)))),
+        is_promising: pair.partner == Partner::Refused || overwrites(pair),
         steps: Arc::clone(&steps),
     };
     of_step.iter().map(race).collect()

@@ -30,6 +30,8 @@ pub enum Unjudged {
     NotHttp1,
     /// It may write only through functions, procedures or links that are not decoded.
     Opaque,
+    /// Only races were tried, and it has none.
+    NoRace,
     /// No fault may strike its calls.
     Exempt,
     /// Its calls cannot be told from those of other requests.
@@ -61,6 +63,7 @@ impl Unjudged {
             Self::Unread => ["no GET shows their writes outside of SQL", "read the change back in the test"],
             Self::NotHttp1 => ["races need HTTP/1", "send the same request over HTTP/1 too"],
             Self::Opaque => ["their writes are not decoded", "read the change back in the test"],
+            Self::NoRace => ["they have no race to try", "leave out --faults races"],
             Self::Exempt => ["no fault may strike their calls", "remove `exempt: request`"],
             Self::Overlapping => ["they overlap with other requests", "send each alone in one test"],
             Self::FailingTest => ["their tests fail without a fault", "make these pass"],

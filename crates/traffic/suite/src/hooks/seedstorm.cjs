@@ -321,13 +321,21 @@ function jasmineReporter() {
   return Object.assign({}, ...entries);
 }
 
-// Helpers may remove all reporters, so this one is added last.
+function beginJasmine(env) {
+  env.addReporter(jasmineReporter());
+}
+
+// Helpers may remove all reporters, so this one is added last. Jasmine 7 freezes its `env`, so its runner gets another.
 function watchJasmine({ prototype }) {
   const { execute } = prototype;
-  const watch = guarded(({ env }) => {
+  const watch = guarded((jasmine) => {
     if (runner || !claim("jasmine")) return;
-    const run = env.execute;
-    env.execute = (...args) => (guarded(() => env.addReporter(jasmineReporter()))(), run.apply(env, args));
+    const { env } = jasmine;
+    const get = (_, key) => {
+      if (key === "execute") return (...args) => (guarded(beginJasmine)(env), env.execute(...args));
+      return typeof env[key] === "function" ? env[key].bind(env) : env[key];
+    };
+    jasmine.env = new Proxy({}, { get, set: (_, key, value) => Reflect.set(env, key, value) });
   });
   prototype.execute = function (...args) {
     watch(this);

@@ -1,7 +1,9 @@
-// Makes Jest, Vitest, node:test and Mocha run only the tests in tests.txt. If a scenario selects tests, this text is
-// appended to seedstorm.cjs, whose functions it wraps.
+// Makes Jest, Vitest, node:test, Mocha and Jasmine run only the tests in tests.txt, or all but those in left-out.txt.
+// If a scenario selects tests, this text is appended to seedstorm.cjs, whose functions it wraps.
 const LONGEST_NAME = 400;
-const listed = new Set(require("fs").readFileSync(`${__dirname}/tests.txt`, "utf8").split("\n"));
+const isInverted = require("fs").existsSync(`${__dirname}/left-out.txt`);
+const listFile = `${__dirname}/${isInverted ? "left-out" : "tests"}.txt`;
+const listed = new Set(require("fs").readFileSync(listFile, "utf8").split("\n"));
 const withListed = new Set();
 listed.forEach((name) => levelsOf(name).forEach((level) => withListed.add(level)));
 
@@ -12,9 +14,9 @@ function levelsOf(name) {
   return titles.map((_, index) => titles.slice(0, index + 1).join(" > "));
 }
 
-const isListed = (name) => levelsOf(name).some((level) => listed.has(level));
-const hasListed = (name) => isListed(name) || withListed.has(levelsOf(name).pop());
-const wrapped = { send, watchJest, watchVitest, watchNodeTests, mochaNamer };
+const isListed = (name) => (isInverted ? !listed.has(levelsOf(name).pop()) : levelsOf(name).some((it) => listed.has(it)));
+const hasListed = (name) => isListed(name) || (!isInverted && withListed.has(levelsOf(name).pop()));
+const wrapped = { send, watchJest, watchVitest, watchNodeTests, mochaNamer, beginJasmine };
 
 // The tests that are left out have no result. Playwright Test and Bruno leave out none.
 send = (event, name, ...rest) => {
@@ -105,6 +107,20 @@ mochaNamer = (rootSuite) => {
   };
   prune(rootSuite);
   return nameOf;
+};
+
+// Specs with the same name are numbered in the order in which they run, so they all run or none does.
+beginJasmine = (env) => {
+  const selected = new Set();
+  const visit = (titles) => (it) => {
+    const own = [...titles, it.description];
+    if (it.children) it.children.forEach(visit(own));
+    else if (isListed(own.join(" > ")) || isListed(`${own.join(" > ")} (2)`) && !isInverted) selected.add(it.id);
+  };
+  env.topSuite().children.forEach(visit([]));
+  const { specFilter } = env.configuration();
+  env.configure({ specFilter: (spec) => selected.has(spec.id) && specFilter(spec) });
+  wrapped.beginJasmine(env);
 };
 
 // `node --test` has started this process for a file without a listed test.

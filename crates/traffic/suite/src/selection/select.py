@@ -1,6 +1,12 @@
-"""Makes pytest and unittest run only the tests in tests.txt. It is loaded only if a scenario selects tests."""
+"""Makes pytest and unittest run only the tests in tests.txt, or all but those in left-out.txt.
+
+It is loaded only if a scenario selects tests.
+"""
+
+import os
 
 DIRECTORY = "/run/antithesis/"
+IS_INVERTED = os.path.exists(DIRECTORY + "left-out.txt")
 LONGEST_NAME = 400
 FIXTURES = ("setUpClass", "tearDownClass", "setUpModule", "tearDownModule")
 IN_WORKER = """
@@ -15,15 +21,17 @@ running = []
 
 
 def listed_names():
-    with open(DIRECTORY + "tests.txt", "rb") as file:
+    with open(DIRECTORY + ("left-out.txt" if IS_INVERTED else "tests.txt"), "rb") as file:
         return set(file.read().decode("utf-8").split("\n"))
 
 
 def is_listed(name, names, separators):
-    """Whether the list has this test, or its class or its file."""
+    """Whether this test runs. A list of the tests that run may have its class or its file instead."""
     import re
 
     name = re.sub("\x1b\\[[^@-~]*[@-~]|[\x00-\x1f\x7f-\x9f]", "", re.sub("[\t\n\x1e]", " ", name))[:LONGEST_NAME]
+    if IS_INVERTED:
+        return name not in names
     return name in names or any(name[: match.start()] in names for match in re.finditer(separators, name))
 
 

@@ -68,9 +68,7 @@ impl Server {
         }
         let selection = match task {
             Task::Healthcheck => None,
-            Task::Test(index) | Task::Suite(index) => {
-                self.state.program.selections.get(index).and_then(Option::as_deref)
-            }
+            Task::Test(index) | Task::Suite(index) => self.state.program.selections.get(index).and_then(Option::as_ref),
         };
         let started = self.state.commands.start((id, task), (command, selection), wall, &mut self.machine);
         started.unwrap_or_else(|why| end_run(format!("on {}, {why}", self.machine.world.name)));

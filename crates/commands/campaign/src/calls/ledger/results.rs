@@ -18,11 +18,6 @@ enum Need {
     Nothing,
 }
 
-/// What identifies a point.
-fn key_of(point: &PointResult) -> ([String; 5], bool) {
-    ([&point.route, &point.status, &point.caller, &point.callee, &point.call].map(String::clone), point.is_empty)
-}
-
 impl Ledger {
     /// Whether the search is incomplete without an attempt. It is not if the whole suite has a better test for it.
     fn is_required(&self, entry: &Entry) -> bool {
@@ -88,13 +83,13 @@ impl Ledger {
         if plan.is_none() && !self.failed_tests().is_empty() {
             results.add_gap(Gap::FailingTests(self.failed_tests().iter().cloned().collect()));
         }
-        let mut places: BTreeMap<_, usize> = results.points.iter().map(key_of).zip(0..).collect();
+        let mut places: BTreeMap<_, usize> = results.points.iter().map(PointResult::key).zip(0..).collect();
         for (index, entry) in self.entries.iter().enumerate() {
             let result = self.result_of(index, &kept);
             if let Some(point) = entry.early_point.as_ref().filter(|_| entry.position.is_none()) {
                 let route = plan.and_then(|plan| plan.renamed.get(&point.route)).unwrap_or(&point.route).clone();
                 let point = PointResult { route, ..point.clone() };
-                let place = *places.entry(key_of(&point)).or_insert_with(|| {
+                let place = *places.entry(point.key()).or_insert_with(|| {
                     results.points.push(point);
                     results.points.len() - 1
                 });
@@ -120,6 +115,7 @@ impl Ledger {
             let violations = self.open_of(index).filter(|record| record.is_violation());
             let trace = Trace {
                 is_required: self.is_required(entry) && !entry.is_pair(),
+                is_pair: entry.is_pair(),
                 is_tried: !entry.checks.is_empty(),
                 is_finished: self.need(index) == Need::Nothing,
                 violation: violations.map(|record| record.needed_repetition).min(),

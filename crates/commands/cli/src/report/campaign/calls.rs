@@ -83,7 +83,7 @@ pub(super) fn incomplete_text(scenario: &ScenarioResults) -> Option<String> {
     let incomplete = scenario.incomplete?;
     let Some(planned) = incomplete.planned_runs else {
         // Each shard would have to record them.
-        return Some("the time ran out before all tests had run; allow more with --for".to_owned());
+        return Some("the time ran out before all tests had run".to_owned());
     };
     if planned == 0 && scenario.tally.runs == 0 {
         return Some(
@@ -93,7 +93,28 @@ pub(super) fn incomplete_text(scenario: &ScenarioResults) -> Option<String> {
     let left = incomplete.seconds_left.map(|left| format!("; the rest would take {}", about(left))).unwrap_or_default();
     let runs = format!("{} of {}", count(incomplete.runs), plural(planned, "run"));
     let checks = if incomplete.runs == planned { ", before all were checked" } else { "" };
-    Some(format!("the time ran out after {runs} with a broken call{checks}{left}; {MORE_TIME}"))
+    Some(format!("the time ran out after {runs} with a broken call{checks}{left}"))
+}
+
+/// What gets further than an incomplete command, in the order in which it is worth trying.
+fn next_steps(scenario: &ScenarioResults) -> Vec<String> {
+    let (Some(incomplete), Some(calls)) = (scenario.incomplete, &scenario.calls) else { return Vec::new() };
+    let again = if incomplete.has_cache && scenario.call_shards.is_none() {
+        "run the same command again, which goes on from here with its cache, or nightly with --for 1h"
+    } else {
+        "allow more time, such as --for 1h in a nightly run"
+    };
+    let steps = [
+        (calls.tests + calls.left_out_tests > 1, "select only the tests of the feature that you are changing"),
+        (true, again),
+        (
+            incomplete.has_slow_tests && calls.tests > 0 || calls.gaps.contains(&Gap::InProcess),
+            "write a short script of plain requests, as `seedstorm guide programs/local-servers` shows",
+        ),
+    ];
+    let steps =
+        steps.into_iter().filter(|(helps, _)| *helps).zip(1..).map(|((_, step), number)| format!("  {number}. {step}"));
+    ["to get further:".to_owned()].into_iter().chain(steps).collect()
 }
 
 fn joint_text(JointCoverage { earlier_commands, changed_routes, runs, planned_runs }: JointCoverage) -> String {
@@ -116,6 +137,7 @@ pub(super) fn coverage(scenario: &ScenarioResults) -> Vec<String> {
         .chain(coverage_of_pairs(scenario))
         .chain(scenario.joint_coverage.map(joint_text))
         .chain(scenario.calls.iter().flat_map(judgement))
+        .chain(next_steps(scenario))
         .collect()
 }
 
@@ -146,6 +168,15 @@ fn coverage_of_routes(scenario: &ScenarioResults) -> Option<String> {
     Some(match (calls.has_reference, calls.tests) {
         (true, 0) => format!("{routes} had a fault"),
         (true, tests) => format!("{routes} had a fault; {} of {} ran", count(tests), plural(tests, "test")),
+        (false, tests) if calls.left_out_tests > 0 => format!(
+            "{routes} had a fault; {} ran, and {} left out after earlier commands",
+            plural(tests, "test"),
+            if calls.left_out_tests == 1 {
+                "1 was".to_owned()
+            } else {
+                format!("{} were", count(calls.left_out_tests))
+            }
+        ),
         (false, 0) => format!("{routes} had a fault; the rest of the tests may reach more"),
         (false, tests) => format!("{routes} had a fault; {} ran, and later ones may reach more", plural(tests, "test")),
     })
