@@ -204,7 +204,8 @@ fn at_limits<'a>(reference: &'a Reference, all: &[usize], usual: &[usize]) -> Ve
             return None;
         }
         let holds = holds(reference, &steps[index], second);
-        Some(Pair { index, second, partner: Partner::Refused, other, holds, holds_of_second: Vec::new() })
+        let holds_of_second = if other.is_some() { self::holds(reference, second, &steps[index]) } else { Vec::new() };
+        Some(Pair { index, second, partner: Partner::Refused, other, holds, holds_of_second })
     };
     let mut counts = BTreeMap::new();
     let is_among_first = |pair: &Pair<'a>| {
@@ -239,8 +240,7 @@ pub(super) fn pairs(reference: &Reference) -> Vec<Pair<'_>> {
         for (second, partner, other) in [(first, Partner::Itself, None)].into_iter().chain(others) {
             // At its own step, a later request meets the first one only after that has had its effect.
             let is_later = partner == Partner::Neighbour && second.request.id > first.request.id;
-            let is_new_code = is_later && second.route() != first.route();
-            let holds_of_second = if is_new_code { holds(reference, second, first) } else { Vec::new() };
+            let holds_of_second = if is_later { holds(reference, second, first) } else { Vec::new() };
             pairs.push(Pair { index, second, partner, other, holds: holds(reference, first, second), holds_of_second });
         }
     }
@@ -296,7 +296,10 @@ mod tests {
     fn a_refused_request_races_with_the_one_that_has_reached_the_limit() {
         let book = |id: u32| format!("POST /days/# -> 201 [id {id}]; api>db SELECT FROM b; api>db INSERT INTO b");
         let run = format!("{}; {}; POST /days/# -> 409 [id 3]; api>db SELECT FROM b", book(1), book(2));
-        assert_eq!(described(&run), ["0 with itself: INSERT INTO b", "1 with POST /days/3: INSERT INTO b"]);
+        assert_eq!(
+            described(&run),
+            ["0 with itself: INSERT INTO b", "1 with POST /days/3: INSERT INTO b, INSERT INTO b"]
+        );
         assert_eq!(described(&run.replace("409", "404")).len(), 1);
     }
 

@@ -120,7 +120,8 @@ impl CallResults {
         }
         for route in &mut self.write_routes {
             let own = attempts.get(route.route.as_str()).map_or(&[][..], Vec::as_slice);
-            let is_violated = own.iter().any(|it| it.end == AttemptEnd::Violated);
+            let is_violated = own.iter().any(|it| it.end == AttemptEnd::Violated)
+                || self.unconfirmed.iter().any(|finding| finding.route == route.route);
             let is_pending = own.is_empty() && !self.has_reference;
             let of_attempts = if is_pending { Some(Unjudged::NotTried) } else { why_unjudged(own) };
             route.not_judged = route.obstacle.or(of_attempts).filter(|_| !is_violated);

@@ -105,8 +105,9 @@ impl Ledger {
             }
         }
         results.write_routes.clone_from(&self.write_routes);
+        (results.tests, results.findings, results.unconfirmed) = (self.walked.tests, kept.findings, kept.unconfirmed);
         results.judge_routes();
-        CallResults { tests: self.walked.tests, findings: kept.findings, unconfirmed: kept.unconfirmed, ..results }
+        results
     }
 
     /// What the history keeps of each attempt of this shard, by its id.
