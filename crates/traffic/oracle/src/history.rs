@@ -252,6 +252,7 @@ mod tests {
         let reference = reference(run);
         let all = attempts(&reference, &Plain).0;
         let trace = |(rank, attempt): (usize, &Attempt)| Trace {
+            is_pair: false,
             is_required: !attempt.is_optional(),
             is_tried: rank < made,
             is_finished: rank < made,
