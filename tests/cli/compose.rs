@@ -15,6 +15,7 @@ mod identity;
 mod images;
 mod init;
 mod input;
+mod judged;
 mod keys;
 mod large_suites;
 mod linux;

@@ -1,7 +1,6 @@
 //! Chooses the faults for each point. `order` decides when each is tried.
 
 mod order;
-mod pairs;
 mod scripts;
 mod timing;
 
@@ -23,7 +22,6 @@ use crate::reference::{Reference, is_sql};
 use crate::results::{AttemptEnd, AttemptResult, CallResults, Injection, PointResult, Unjudged};
 use crate::write_routes::write_routes;
 use order::Pass;
-pub(crate) use pairs::may_race;
 pub use scripts::Plan;
 use scripts::{Race, later_reads};
 

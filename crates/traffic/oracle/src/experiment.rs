@@ -232,6 +232,20 @@ impl Usual {
     }
 }
 
+impl UsualWrite {
+    /// Whether it has an assignment such as `total = total + ?` or `total = ? + COALESCE(total, ?)`.
+    pub(crate) fn accumulates(&self) -> bool {
+        let words = self.statement.split([' ', '(', ')', ',']).filter_map(|word| word.rsplit('.').next());
+        let words: Vec<&str> =
+            words.filter(|word| !word.is_empty() && !word.eq_ignore_ascii_case("COALESCE")).collect();
+        (0..words.len()).any(|start| match words[start..] {
+            [column, "=", "?", "+", same, ..] => column == same,
+            [column, "=", same, "+" | "-", ..] | [column, "=", same, "?", "+" | "-", ..] => column == same,
+            _ => false,
+        })
+    }
+}
+
 impl Pair {
     pub(crate) fn successes(self) -> usize {
         self.answers.iter().filter(|answer| answer.is_success()).count()

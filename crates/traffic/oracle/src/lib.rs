@@ -8,6 +8,7 @@ mod harmless;
 pub mod history;
 pub mod label;
 mod names;
+mod pairs;
 pub mod parts;
 mod points;
 pub mod record;

@@ -27,7 +27,6 @@ use crate::results::{CallFinding, Injection, Rule};
 use crate::rows::{ABSENT, NULL, items};
 use crate::script::{Cell, Order, Place};
 
-pub(crate) use double_write::is_recognised_by_worker;
 pub use no_recovery::is_suspect;
 pub use stuck_retry::is_worth_retrying;
 

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use seedstorm_wire::Answer;
+use seedstorm_wire::{Answer, WriteKind};
 
 use crate::comparison::Comparison;
+use crate::experiment::UsualWrite;
 use crate::harmless::{self, Harmless};
 use crate::record::Played;
 use crate::rows::{ABSENT, TIME, are_same, is_same, items};
-use crate::rules::is_recognised_by_worker;
 use crate::script::{Cell, Control, Expected, Place, Script};
 
 /// What no serial order explains.
@@ -28,6 +28,13 @@ pub(crate) struct Race<'a> {
     pub(crate) played: &'a Played,
     pub(crate) values: Vec<String>,
     pub(crate) expected: &'a Expected,
+}
+
+/// Whether a worker writes for the step, and has neither added rows nor changed an amount too often.
+fn is_recognised_by_worker(run: Comparison<'_>) -> bool {
+    let writes = || run.usual.writes.iter().filter(|write| write.is_background);
+    let adds = |write: &UsualWrite| write.kind == WriteKind::Insert || write.accumulates();
+    writes().next().is_some() && !writes().any(|write| adds(write) && run.count_in(run.step, write) > write.count)
 }
 
 fn distinct(value: &str) -> usize {

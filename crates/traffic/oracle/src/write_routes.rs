@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use seedstorm_wire::{Answer, CallKind};
 
-use crate::attempts::may_race;
+use crate::pairs::may_race;
 use crate::record::{Step, StepCall, is_http, is_mutating};
 use crate::reference::{Reference, is_sql};
 use crate::results::{Unjudged, WriteRoute};

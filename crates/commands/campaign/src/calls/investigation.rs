@@ -295,7 +295,7 @@ impl<'a, 'r> Investigation<'a, 'r> {
             let Some(freeze) = shorter.next() else { return Ok(self.unconfirmed(Dismissal::Control)) };
             experiment.freeze = freeze;
         };
-        // Ten routes may overwrite the same rows. Only the one that reports show is confirmed from the boot.
+        // Ten routes may overwrite the same rows. Only the one that reports show gets a run for its reproducer.
         let is_shown = |it: &CallFinding| it.reproducer.is_some() && it.rank < self.work.rank;
         if self.work.known.findings.iter().any(|it| is_shown(it) && it.has_same_damage(&found.finding)) {
             return self.report(&run, &found).map(|()| Some(AttemptEnd::Violated));

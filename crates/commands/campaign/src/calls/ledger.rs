@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use seedstorm_oracle::results::{CallFinding, CallResults, Gap, Injection, PointResult, WriteRoute};
 
-use super::work::{Certainty, Check, Checked, Conclusion, Dismissal, Event, Kind, Observation, Plan, Planned, Walked};
+use super::work::{Certainty, Check, Checked, Conclusion, Dismissal, Event, Observation, Plan, Planned, Walked};
 
 /// The ranks of attempts that only a part of the suite has planned begin here, and those of findings that only a part
 /// has judged begin at twice that. Both thus give way to an equal finding of the whole plan.
@@ -65,7 +65,7 @@ pub(super) struct Ledger {
 
 impl Entry {
     pub(super) fn is_pair(&self) -> bool {
-        matches!(self.planned.kind, Kind::FirstPair | Kind::Pair)
+        self.planned.kind.is_pair()
     }
 
     /// Whether a part of the suite has planned it.

@@ -114,6 +114,12 @@ pub(super) enum Kind {
     Optional,
 }
 
+impl Kind {
+    pub(super) fn is_pair(self) -> bool {
+        matches!(self, Self::FirstPair | Self::Pair)
+    }
+}
+
 /// What a check has shown.
 #[derive(Debug, Default)]
 pub(super) struct Checked {

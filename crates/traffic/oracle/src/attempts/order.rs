@@ -7,8 +7,8 @@ use std::sync::Arc;
 use seedstorm_base::rng::content_hash;
 use seedstorm_wire::CallKind;
 
-use super::pairs::Partner;
 use super::{Attempt, Schedule};
+use crate::pairs::Partner;
 use crate::points::{Occurrence, Point};
 use crate::reference::Reference;
 use crate::results::Injection;
@@ -155,5 +155,34 @@ pub(super) fn arrange(
         point.attempts[attempt.place.1].awaits_last_pass = attempt.is_optional();
         let count = counts.entry(point.route.clone()).or_insert_with(|| content_hash(&point.route) >> 1);
         attempt.shard_key = std::mem::replace(count, *count + 1);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::attempts::{attempts, keep_races};
+    use crate::results::{Injection, Unjudged};
+    use crate::tests::{Plain, reference};
+
+    const RUN: &str = "POST /log -> 201; api>db INSERT INTO log
+        PUT /a/# -> 200; api>db SELECT FROM a; api>db UPDATE a; DELETE /a/# -> 200; api>db DELETE FROM a";
+
+    #[test]
+    fn the_first_round_has_a_fault_and_two_races_and_starts_with_a_route_that_reads_first() {
+        let (all, results) = attempts(&reference(RUN), &Plain);
+        let first = all.iter().take_while(|attempt| attempt.is_first_of_route());
+        let names = first.map(|it| format!("{} {}", results.points[it.place.0].route, it.fault.name()));
+        let (fault, race) = ("PUT /a/# outage", "PUT /a/# another request");
+        assert_eq!(Vec::from_iter(names), [fault, race, "POST /log outage", race, "DELETE /a/# outage"]);
+        assert!(all.iter().filter(|it| it.fault == Injection::Kill).all(super::Attempt::is_optional));
+    }
+
+    #[test]
+    fn only_races_can_be_kept() {
+        let (mut all, mut results) = attempts(&reference(RUN), &Plain);
+        keep_races(&mut all, &mut results);
+        assert!(all.iter().all(|it| results.points[it.place.0].attempts[it.place.1].fault == it.fault));
+        assert_eq!(results.points.iter().map(|it| it.attempts.len()).sum::<usize>(), 3);
+        assert_eq!(results.write_routes[0].obstacle, Some(Unjudged::NoRace));
     }
 }

@@ -10,10 +10,10 @@ use seedstorm_proxy::SeenCall;
 use seedstorm_wire::{CallKind, TableUse, WriteKind};
 
 use super::order::Pass;
-use super::pairs::{Pair, Partner, pairs, writes_of};
 use super::{Attempt, Schedule, locate};
 use crate::controls::Probe;
 use crate::experiment::{FULL_FREEZE, SHORT_FREEZE};
+use crate::pairs::{Pair, Partner, pairs, writes_of};
 use crate::points::Point;
 use crate::record::{Step, StepCall};
 use crate::reference::{Reference, is_sql};

@@ -44,33 +44,15 @@ fn repeated_statements(run: Comparison<'_>) -> Option<Objection> {
     Some(Objection::new(Rule::DoubleWrite, run, SUMMARY).answer(run).statements("repeated", &writes))
 }
 
-/// Whether a statement has an assignment such as `total = total + ?` or `total = ? + COALESCE(total, ?)`.
-fn accumulates(write: &UsualWrite) -> bool {
-    let words = write.statement.split([' ', '(', ')', ',']).filter_map(|word| word.rsplit('.').next());
-    let words: Vec<&str> = words.filter(|word| !word.is_empty() && !word.eq_ignore_ascii_case("COALESCE")).collect();
-    (0..words.len()).any(|start| match words[start..] {
-        [column, "=", "?", "+", same, ..] => column == same,
-        [column, "=", same, "+" | "-", ..] | [column, "=", same, "?", "+" | "-", ..] => column == same,
-        _ => false,
-    })
-}
-
 /// The writes of the consumer decide, if they are visible: it may recognise the second message, or only set values.
 /// Otherwise a push in the background is taken for the relay of an outbox, which repeats messages by design.
 fn is_harmless(run: Comparison<'_>, push: &Write) -> bool {
     let writes = || run.usual.writes.iter().filter(|write| write.is_background);
 
     if writes().next().is_some() {
-        return !(writes().all(|write| is_repeated(run, write)) && writes().any(accumulates));
+        return !(writes().all(|write| is_repeated(run, write)) && writes().any(UsualWrite::accumulates));
     }
     run.step.activity.commits.iter().find(|commit| commit.write == *push).is_some_and(|first| first.is_background)
-}
-
-/// Whether a worker writes for the step, and has neither added rows nor changed an amount too often.
-pub(crate) fn is_recognised_by_worker(run: Comparison<'_>) -> bool {
-    let writes = || run.usual.writes.iter().filter(|write| write.is_background);
-    let adds = |write: &UsualWrite| write.kind == WriteKind::Insert || accumulates(write);
-    writes().next().is_some() && !writes().any(|write| adds(write) && is_repeated(run, write))
 }
 
 fn resent_push(run: Comparison<'_>) -> Option<Objection> {

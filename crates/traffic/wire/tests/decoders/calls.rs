@@ -186,6 +186,30 @@ fn a_push_after_a_removal_from_its_list_replaces_entries() {
 }
 
 #[test]
+fn a_push_to_a_list_that_its_transaction_renames_replaces_entries() {
+    for (last, expected) in [("RENAME draft ranking", true), ("RENAME other draft", false)] {
+        let calls = redis(&["MULTI", "RPUSH draft x", last, "EXEC"], "+OK +QUEUED +QUEUED *2 :1 +OK");
+        assert_eq!(calls[3].1.replaces_entries, expected, "{last}");
+    }
+}
+
+#[test]
+fn a_prepared_transaction_has_two_commits_and_takes_effect_with_the_second() {
+    let (begin, prepare) =
+        (("BEGIN; DELETE FROM a", "BEGIN,DELETE 1,T"), ("PREPARE TRANSACTION 'x'", "PREPARE TRANSACTION,I"));
+    let calls = follow(&postgres(&[begin, prepare, ("COMMIT PREPARED 'x'", "COMMIT PREPARED,I")]));
+    let lines = Vec::from_iter(calls[2..].iter().map(|call| line(call).to_uppercase()));
+    assert_eq!(lines, ["COMMIT PREPARE TRANSACTION ? => OK", "COMMIT COMMIT PREPARED ? => OK, DELETE"]);
+    assert_eq!(committed(&postgres(&[begin, prepare, ("ROLLBACK PREPARED 'x'", "ROLLBACK PREPARED,I")])), "");
+}
+
+#[test]
+fn a_write_inside_with_may_have_happened_although_the_outer_one_has_no_row() {
+    let query = "WITH saved AS (UPDATE a SET x = 1 RETURNING id) INSERT INTO b SELECT id FROM saved WHERE false";
+    assert!(follow(&postgres(&[(query, "INSERT 0 0,I")]))[1].1.may_have_written);
+}
+
+#[test]
 fn the_content_of_a_push_covers_its_last_byte() {
     let [one, other] = ["a", "b"].map(|end| format!("RPUSH jobs {}{end}", "x".repeat(200_000)));
     let contents: Vec<u64> = redis(&[&one, &other, &one], ":1 :2 :3").iter().map(|it| it.1.writes[0].content).collect();

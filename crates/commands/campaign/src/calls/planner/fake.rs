@@ -77,7 +77,7 @@ impl FakeSuite {
         for route in 0..rng.below(6) as usize {
             let first_test = rng.below(count);
             let best_test = first_test + rng.below(count - first_test);
-            let kinds = [Kind::First, Kind::Further, Kind::Pair, Kind::Optional];
+            let kinds = [Kind::First, Kind::Further, [Kind::Pair, Kind::FirstPair][route % 2], Kind::Optional];
             for kind in kinds.into_iter().take(1 + rng.below(4) as usize) {
                 for test in first_test..=best_test {
                     let is_early = test == first_test && test + 1 < count && kind != Kind::Optional;
@@ -107,7 +107,7 @@ impl FakeSuite {
             self.attempts.iter().filter(|it| if is_whole { it.is_in_whole } else { it.is_early && it.test == test })
         {
             let FakeAttempt { id, kind, urgency, .. } = *attempt;
-            let fault = if kind == Kind::Pair { Injection::Overtake } else { Injection::Outage };
+            let fault = if kind.is_pair() { Injection::Overtake } else { Injection::Outage };
             let attempts = vec![AttemptResult {
                 fault,
                 end: AttemptEnd::NotTried,
@@ -168,7 +168,7 @@ impl FakeAttempt {
             Truth::NeedsRecovery => *check >= Check::Recover,
             Truth::NeedsLastPass => is_thorough,
         };
-        let next = (!is_thorough && self.kind != Kind::Pair).then_some(Check::Thorough { is_repetition: true });
+        let next = (!is_thorough && !self.kind.is_pair()).then_some(Check::Thorough { is_repetition: true });
         let (mut conclusion, mut certainties) = (
             Conclusion {
                 end: AttemptEnd::Recovered,

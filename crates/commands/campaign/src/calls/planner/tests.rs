@@ -96,7 +96,7 @@ fn a_complete_search_finds_all_with_any_number_of_workers_and_shards() {
 
         let is_found = |it: &&FakeAttempt| match it.truth {
             Truth::Nothing | Truth::Flaky | Truth::Aborted | Truth::Explained => false,
-            Truth::NeedsLastPass => it.is_in_whole && it.kind != Kind::Pair,
+            Truth::NeedsLastPass => it.is_in_whole && !it.kind.is_pair(),
             _ => true,
         };
         let planted: Vec<CallFinding> = suite.attempts.iter().filter(is_found).map(|it| it.finding(0)).collect();
@@ -115,7 +115,7 @@ fn an_interrupt_gives_a_verdict_that_counts_as_the_progress_does() {
         let counts = CallCounts::of(&results);
         let made: BTreeSet<u64> =
             command.planner.ledger().traces().iter().filter(|it| it.1.is_tried).map(|it| it.0).collect();
-        let pairs = made.iter().filter(|&&id| suite.attempts[id as usize].kind == Kind::Pair).count() as u64;
+        let pairs = made.iter().filter(|&&id| suite.attempts[id as usize].kind.is_pair()).count() as u64;
         assert_eq!((progress.made + pairs, counts.pairs - counts.pairs_left), (counts.attempts, pairs), "seed {seed}");
         assert_eq!(progress.planned - progress.made, counts.missing, "seed {seed}");
         assert_eq!(progress.is_recording, !results.has_reference, "seed {seed}");
@@ -165,9 +165,16 @@ fn each_route_gets_its_first_attempt_on_the_way_and_then_the_kinds_share_the_tim
 }
 
 #[test]
+fn the_first_races_of_a_route_come_on_the_way_too() {
+    let mut suite = example(1, Truth::Nothing);
+    suite.attempts[2].kind = Kind::FirstPair;
+    assert_eq!(order(&suite, 6), "walk 0 2 walk 3 walk");
+}
+
+#[test]
 fn the_first_violation_is_confirmed_as_soon_as_enough_is_recorded() {
     assert_eq!(order(&example(50, Truth::Violation), 4), "walk 0 Confirm0 walk");
-    assert_eq!(order(&example(1, Truth::Violation), 6), "walk 0 walk 3 walk Confirm0");
+    assert_eq!(order(&example(1, Truth::Violation), 6), "walk 0 walk walk Confirm0 3");
 }
 
 #[test]

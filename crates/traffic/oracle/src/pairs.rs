@@ -19,7 +19,7 @@ const FIRST_HOLDS: usize = 3;
 
 /// Where the second request of a pair comes from. The likeliest source of a bug is first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Partner {
+pub(crate) enum Partner {
     Itself,
     /// The test expects it to be refused after the first, so it meets a limit.
     Refused,
@@ -28,16 +28,16 @@ pub(super) enum Partner {
     Moved,
 }
 
-pub(super) struct Pair<'a> {
+pub(crate) struct Pair<'a> {
     /// The position of the first request, and a step in which the second one or its route succeeds.
-    pub(super) index: usize,
-    pub(super) second: &'a Step,
-    pub(super) partner: Partner,
+    pub(crate) index: usize,
+    pub(crate) second: &'a Step,
+    pub(crate) partner: Partner,
     /// The text of the second, unless it is the first again.
-    pub(super) other: Option<Request>,
-    pub(super) holds: Vec<&'a StepCall>,
+    pub(crate) other: Option<Request>,
+    pub(crate) holds: Vec<&'a StepCall>,
     /// The calls before which the second is held instead, in further runs.
-    pub(super) holds_of_second: Vec<&'a StepCall>,
+    pub(crate) holds_of_second: Vec<&'a StepCall>,
 }
 
 fn is_write(call: &StepCall) -> bool {
@@ -50,7 +50,7 @@ fn is_write(call: &StepCall) -> bool {
 
 /// The writes of a step without their values. Those that reads or timers make too are left out if it has others,
 /// unless they save a whole row and only one reading route shares them.
-pub(super) fn writes_of<'a>(reference: &'a Reference, step: &'a Step) -> impl Iterator<Item = &'a StepCall> + Clone {
+pub(crate) fn writes_of<'a>(reference: &'a Reference, step: &'a Step) -> impl Iterator<Item = &'a StepCall> + Clone {
     let is_own = |call: &&StepCall| {
         let shape = &call.seen.call.shape;
         !reference.common_calls.contains(shape) && (!reference.of_suite.bookkeeping.contains(shape) || saves_row(call))
@@ -217,7 +217,7 @@ fn at_limits<'a>(reference: &'a Reference, all: &[usize], usual: &[usize]) -> Ve
 }
 
 /// All pairs, in the order of their first requests.
-pub(super) fn pairs(reference: &Reference) -> Vec<Pair<'_>> {
+pub(crate) fn pairs(reference: &Reference) -> Vec<Pair<'_>> {
     let steps = &reference.record.steps;
     let is_suitable = |step: &Step| {
         let is_plain =
