@@ -90,15 +90,14 @@ fn with_late_bug(needs_other_test: bool) -> Sandbox {
 fn a_violation_is_confirmed_with_its_test_alone_and_the_next_command_leaves_tests_out() {
     if require(PYTHON) {
         let (lab, command) = (with_late_bug(false), format!("{FAIL_FAST} --results results.json"));
-        let cache = lab.path("cache").display().to_string();
-        expect_with(&lab, &[("SEEDSTORM_CACHE", &cache)], 1, &command);
+        expect(&lab, 1, &command);
         let file = calls(&lab)["findings"][0]["reproducer"].as_str().unwrap().to_owned();
         assert_eq!(lab.json(&file)["scenario"]["params"]["run_tests"], serde_json::json!(["late.Tests.test_z"]));
         assert_has(&expect(&lab, 1, &format!("replay {file}")).out, &["Replayed exactly"]);
-        let again = expect_with(&lab, &[("SEEDSTORM_CACHE", &cache)], 1, &command).out;
+        let again = expect(&lab, 1, &command).out;
         assert_has(&again, &["1 test ran, and 26 were left out"]);
         // With enough time, all tests follow.
-        let fixed = expect_with(&lab, &[("SEEDSTORM_CACHE", &cache), ("FIXED", "1")], 0, &command).out;
+        let fixed = expect_with(&lab, &[("FIXED", "1")], 0, &command).out;
         assert_has(&fixed, &["HOLDS", "27 of 27 tests ran"]);
     }
 }
@@ -107,9 +106,8 @@ fn a_violation_is_confirmed_with_its_test_alone_and_the_next_command_leaves_test
 fn a_test_that_needs_another_gets_its_whole_file_and_is_not_called_broken() {
     if require(PYTHON) {
         let (lab, command) = (with_late_bug(true), format!("{FAIL_FAST} --results results.json"));
-        let cache = lab.path("cache").display().to_string();
-        expect_with(&lab, &[("SEEDSTORM_CACHE", &cache)], 1, &command);
-        let again = expect_with(&lab, &[("SEEDSTORM_CACHE", &cache)], 1, &command).out;
+        expect(&lab, 1, &command);
+        let again = expect(&lab, 1, &command).out;
         assert_has(&again, &["2 tests ran, and 25 were left out"]);
         assert_eq!(findings(&lab), ["false_success PUT /notes/#"], "{again}");
         assert!(!again.contains("without a fault"), "{again}");
