@@ -2,9 +2,10 @@
 """Measures how soon `seedstorm test` finds the defects of `app`, and prints ratios to baselines of the same run.
 
     benches/calls/run.py SEEDSTORM [PART...]
+    benches/calls/run.py SEEDSTORM against OTHER_SEEDSTORM [PROJECT...]
 
-The parts are `order`, `cores` and `growth`. It needs Debian's postgresql, redis-server, python3-psycopg2 and
-python3-redis.
+The parts are `order`, `cores` and `growth`. `against` compares two builds, by default on `app`.
+It needs Debian's postgresql, redis-server, python3-psycopg2 and python3-redis.
 """
 import json
 import os
@@ -21,6 +22,8 @@ from pathlib import Path
 APP = Path(__file__).resolve().parent / "app"
 SEEDSTORM = str(Path(sys.argv[1]).resolve())
 RECORDED, FOUND, COMPLETE = "to break in", "^found", "the search is complete"
+# Version 0.6 announces warnings in the same way.
+CONFIRMED = r"^found: (false_success|lost_work|no_recovery|double_write|request_race|lost_update|stuck_retry) in \S+ \S+"
 
 
 def tree(root: int) -> dict[int, int]:
@@ -65,13 +68,19 @@ class Command:
         return next((used, real) for line, used, real in self.lines if re.search(pattern, line))
 
 
-def test(cache: str, arguments: str, last: str, **variables: str) -> Command:
+@dataclass(frozen=True)
+class Target:
+    program: str = SEEDSTORM
+    project: Path = APP
+
+
+def test(cache: str, arguments: str, last: str, target: Target = Target(), **variables: str) -> Command:
     """Runs `seedstorm test`, and ends it at the first line that matches `last`."""
     command, began = Command(), time.monotonic()
     with tempfile.TemporaryDirectory() as out:
-        words = [SEEDSTORM, "test", "--out", out, "--results", f"{out}/results.json", *arguments.split()]
-        process = subprocess.Popen(words, cwd=APP, env={**os.environ, **variables, "SEEDSTORM_CACHE": cache},
-                                   stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        words = [target.program, "test", "--out", out, "--results", f"{out}/results.json", *arguments.split()]
+        process = subprocess.Popen(words, cwd=target.project, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                                   env={**os.environ, **variables, "SEEDSTORM_CACHE": cache}, text=True)
         for line in process.stdout or []:
             command.lines.append((line, processor_seconds(process.pid), time.monotonic() - began))
             if last and line.startswith("progress"):
@@ -86,9 +95,9 @@ def test(cache: str, arguments: str, last: str, **variables: str) -> Command:
     return command
 
 
-def fresh(arguments: str, last: str, **variables: str) -> Command:
+def fresh(arguments: str, last: str, target: Target = Target(), **variables: str) -> Command:
     with tempfile.TemporaryDirectory() as cache:
-        return test(cache, arguments, last, **variables)
+        return test(cache, arguments, last, target, **variables)
 
 
 def wait_for(port: int) -> None:
@@ -154,7 +163,21 @@ def growth(first: Command) -> None:
     print(f"ten times the tests take {ratios} for a run after the recording")
 
 
+def against(other: str, project: Path) -> None:
+    used = []
+    for program in (SEEDSTORM, str(Path(other).resolve())):
+        command = fresh("--jobs 1 --seeds 4 --for 30min --fail-fast", CONFIRMED, Target(program, project))
+        used.append(command.until(CONFIRMED)[0])
+        found = next(match[0] for line, *_ in command.lines if (match := re.search(CONFIRMED, line)))
+        print(f"{project.name}: after {used[-1]:.0f} s, {program} has {found.rstrip(':')}", flush=True)
+    print(f"{project.name}: the first violation is confirmed {used[1] / used[0]:.1f} times sooner", flush=True)
+
+
 def main() -> None:
+    if sys.argv[2:3] == ["against"]:
+        for project in sys.argv[4:] or [APP]:
+            against(sys.argv[3], Path(project))
+        return
     parts = sys.argv[2:] or ["order", "cores", "growth"]
     with tempfile.TemporaryDirectory() as cache:
         first = test(cache, "--jobs 1 --seeds 4", COMPLETE)

@@ -1,5 +1,7 @@
 //! The one list of differences that usually harm nobody. They give the warning `minor_difference`, and no violation.
 
+use crate::rows::NULL;
+
 /// Why a difference is no violation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Harmless {
@@ -19,6 +21,8 @@ pub(crate) enum Harmless {
     Refused,
     /// A message only tells listeners to look, a worker has recognised it, or the call only asks for a token.
     Repeatable,
+    /// A request has repeated a POST of its own, as a retry after a conflict does with a call that only calculates.
+    Retried,
     /// Both requests succeed although only one should, but they want the same and get it.
     SameWish,
     /// An idempotency key keeps its first answer, even an error. The client then uses a new key.
@@ -37,6 +41,7 @@ impl Harmless {
             Self::Deleted => "the damage is beneath a deleted resource",
             Self::Refused => "one of them is refused",
             Self::Repeatable => "only a repeatable call differs",
+            Self::Retried => "one of them has only repeated a call",
             Self::SameWish => "no data is lost",
             Self::StoredAnswer => "the request has an idempotency key",
         }
@@ -113,6 +118,12 @@ pub(crate) fn is_quantity(column: &str) -> bool {
         || is_revision(column)
         || is_position(column)
         || is_time(column))
+}
+
+/// Whether a number has changed as a flag does. MySQL stores booleans as numbers, but a stock also goes from 1 to 0.
+pub(crate) fn is_flag(column: &str, [before, after]: [&str; 2]) -> bool {
+    let is_participle = words(column).last().is_some_and(|word| word.ends_with("ed"));
+    after == "1" && ["0", NULL].contains(&before) || [before, after] == ["1", "0"] && is_participle
 }
 
 #[cfg(test)]

@@ -173,6 +173,11 @@ impl History {
         self.tests.needless(&|route| !has_any_work || self.routes.get(&route).is_none_or(|it| it.has_work_left))
     }
 
+    /// Adds tests that have ended after the last part of a recording, so that the next walk can go on behind them.
+    pub fn add_tests(&mut self, reference: &Reference) {
+        self.tests.add(reference, false);
+    }
+
     /// The names of the tests that any command has seen.
     pub fn test_names(&self) -> impl Iterator<Item = &str> {
         self.tests.names()
@@ -250,7 +255,7 @@ mod tests {
     /// Adds a command that has made the first attempts. One of them may have shown a violation.
     fn add(history: &mut History, run: &str, made: usize, failed: Option<usize>) -> Option<JointCoverage> {
         let reference = reference(run);
-        let all = attempts(&reference, &Plain).0;
+        let all = Vec::from_iter(attempts(&reference, &Plain).0.into_iter().filter(|it| !it.is_pair()));
         let trace = |(rank, attempt): (usize, &Attempt)| Trace {
             is_pair: false,
             is_required: !attempt.is_optional(),
@@ -276,7 +281,7 @@ mod tests {
         assert_eq!(add(&mut history, SUITE, 2, Some(0)), None);
         assert_eq!(outages(&history, SUITE), [Tried(1), Untried, Failed]);
         let joint = add(&mut history, SUITE, 1, None).unwrap();
-        assert_eq!((joint.earlier_commands, joint.changed_routes, joint.runs, joint.planned_runs), (1, 0, 2, 11));
+        assert_eq!((joint.earlier_commands, joint.changed_routes, joint.runs, joint.planned_runs), (1, 0, 2, 8));
         assert_eq!(outages(&history, SUITE), [Tried(1), Untried, Tried(2)]);
     }
 
@@ -298,6 +303,6 @@ mod tests {
             assert_eq!(outages(&history, &edit(SUITE, old, new)), expected, "{new}");
         }
         let joint = add(&mut history, &edit(SUITE, "UPDATE c", "UPDATE d"), 0, None).unwrap();
-        assert_eq!((joint.changed_routes, joint.runs), (1, 4));
+        assert_eq!((joint.changed_routes, joint.runs), (1, 3));
     }
 }

@@ -275,7 +275,8 @@ mod tests {
     fn a_write_is_held_only_after_a_call_that_the_other_request_influences() {
         assert_eq!(described(EDIT), ["0 with itself: UPDATE notes"]);
         let unrelated = "PUT /notes/# -> 200; api>db SELECT FROM users; api>db UPDATE notes";
-        assert_eq!(described(&format!("POST /users -> 201; api>db INSERT INTO users; {unrelated}")), [""; 0]);
+        let after_insert = described(&format!("POST /users -> 201; api>db INSERT INTO users; {unrelated}"));
+        assert_eq!(after_insert, ["0 with PUT /notes/1: UPDATE notes"], "it has read what the other one writes");
         assert_eq!(described(unrelated), ["0 with itself: UPDATE notes"], "users may be a view");
         let checks_last = "POST /a -> 201; api>db INSERT INTO a [uncommitted]; api>db SELECT FROM a; api>db COMMIT";
         assert_eq!(described(checks_last), ["0 with itself: COMMIT"]);

@@ -37,6 +37,10 @@ fn is_recognised_by_worker(run: Comparison<'_>) -> bool {
     writes().next().is_some() && !writes().any(|write| adds(write) && run.count_in(run.step, write) > write.count)
 }
 
+fn count(value: &str) -> usize {
+    value.parse().unwrap_or_default()
+}
+
 fn distinct(value: &str) -> usize {
     items(value).into_iter().collect::<BTreeSet<_>>().len()
 }
@@ -95,12 +99,24 @@ impl<'a> Race<'a> {
         matches!(place, Place::Column(_, column) if harmless::is_quantity(column)) && value.parse::<f64>().is_ok()
     }
 
+    fn is_flag(&self, index: usize) -> bool {
+        let Cell { place, before, .. } = &self.expected.cells[index];
+        matches!(place, Place::Column(_, column) if harmless::is_flag(column, [before, &self.values[index]]))
+    }
+
+    /// Whether a POST is made more often than both requests make it when each is alone.
+    fn is_retried(&self, index: usize) -> bool {
+        let alone: usize = self.expected.alone.iter().map(|once| count(&once.values[index])).sum();
+        self.expected.cells[index].table.contains("POST ") && alone > 0 && count(&self.values[index]) > alone
+    }
+
     /// Why it does not matter that a cell differs from an order.
     fn excuse(&self, index: usize, order: &Control) -> Option<Harmless> {
         let cell = &self.expected.cells[index];
         let table = self.script.table(&cell.table);
         let (is_log, is_unread) = (table.is_some_and(|it| it.is_log), table.is_some_and(|it| it.is_unread));
         match &cell.place {
+            Place::Calls if self.is_retried(index) => Some(Harmless::Retried),
             Place::Calls => {
                 let is_repeatable = harmless::is_repeatable(&cell.table) || is_recognised_by_worker(self.run);
                 is_repeatable.then_some(Harmless::Repeatable)
@@ -119,7 +135,6 @@ impl<'a> Race<'a> {
 
     /// The same if a request has been refused. It may leave rows, but must not have made a call that cannot be undone.
     fn excuse_of_refused(&self, index: usize, order: &Control) -> Option<Harmless> {
-        let count = |value: &String| value.parse::<usize>().unwrap_or_default();
         let most = self.expected.allowed.iter().map(|it| count(&it.values[index])).max().unwrap_or_default();
         let is_surplus = self.expected.cells[index].place == Place::Calls
             && count(&self.values[index]) > count(&order.values[index]);
@@ -196,7 +211,9 @@ impl<'a> Race<'a> {
         };
         let lost = alone.iter().find_map(|once| changed_by(once).filter(matters).find(|&index| is_lost(once, index)));
         // A flag or a row would show that the second request only wants what the first has done.
-        let is_computed = |&index: &usize| self.is_amount(index) && !self.played.state.has_sent(&values[index]);
+        let is_computed = |&index: &usize| {
+            self.is_amount(index) && !self.is_flag(index) && !self.played.state.has_sent(&values[index])
+        };
         let takes_amount = !changed.is_empty() && changed.iter().all(is_computed);
         let has_precondition = matches!(refusal, Answer::Http(412 | 428))
             || refusal == Answer::Http(409) && self.played.state.requests.split('"').any(harmless::is_revision);

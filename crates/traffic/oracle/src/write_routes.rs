@@ -8,7 +8,7 @@ use crate::pairs::may_race;
 use crate::record::{Step, StepCall, is_http, is_mutating};
 use crate::reference::{Reference, is_sql};
 use crate::results::{Unjudged, WriteRoute};
-use crate::tables::{changed_in, may_be_written_by};
+use crate::tables::{changed_in, may_be_written_by, saves_row};
 
 /// The calls with which a step changes something outside of SQL.
 fn other_writes<'a>(reference: &'a Reference, step: &'a Step) -> impl Iterator<Item = &'a StepCall> {
@@ -21,7 +21,8 @@ fn other_writes<'a>(reference: &'a Reference, step: &'a Step) -> impl Iterator<I
 /// A redirect without a write has no effect, because it usually leads to the login.
 fn has_effect(reference: &Reference, step: &Step) -> bool {
     let is_redirect = matches!(step.answer, Some(Answer::Http(300..)));
-    let may_have_written = |call: &StepCall| call.may_have_written || call.seen.call.kind == CallKind::Opaque;
+    let may_have_written =
+        |call: &StepCall| call.may_have_written || call.seen.call.kind == CallKind::Opaque || saves_row(call);
     let is_unseen = step.sqlite_writer.is_some() || step.activity.calls.iter().any(may_have_written);
     step.has_succeeded() && (!is_redirect || is_unseen)
         || step.activity.writes(&reference.of_suite.bookkeeping).next().is_some()

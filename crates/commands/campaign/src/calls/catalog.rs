@@ -1,6 +1,6 @@
 //! Keeps the recordings and the attempts for which the planner has only ids, and describes them to it.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
 
@@ -82,12 +82,6 @@ impl<'a> Catalog<'a> {
     pub(super) fn get(&self, id: u64) -> (Arc<Attempt>, Arc<Recording<'a>>) {
         let (attempt, place) = &self.attempts[&id];
         (Arc::clone(attempt), Arc::clone(&self.recordings[*place]))
-    }
-
-    /// Whether the latest recording has any of these tests.
-    pub(super) fn has_any_test(&self, names: &[String]) -> bool {
-        let names: BTreeSet<&str> = names.iter().map(String::as_str).collect();
-        self.recordings.last().is_some_and(|it| it.recorded.reference.test_names().any(|name| names.contains(&**name)))
     }
 
     /// Adds this command to a history. Returns what all commands have covered, unless it is the first.

@@ -1,10 +1,12 @@
 //! Runs the planner with real threads and the real clock. Each worker asks it for work, does that, and reports back.
 
+use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Instant;
 
+use seedstorm_oracle::reference::Reference;
 use seedstorm_oracle::results::{CallResults, Gap};
 
 use super::catalog::Catalog;
@@ -22,6 +24,8 @@ struct State<'a> {
     catalog: Catalog<'a>,
     /// Whether a test has run that was to be left out.
     runs_all_tests: bool,
+    /// The recording, if the search has ended before it.
+    unfinished: Option<Reference>,
 }
 
 struct Driver<'a> {
@@ -43,8 +47,8 @@ impl Drop for StopsOnPanic<'_> {
 }
 
 pub(super) fn run<'a>(runs: Runs<'a>, options: &'a EnumerationOptions<'a>) -> Enumerated {
-    let state =
-        Mutex::new(State { planner: Planner::new(options.jobs), catalog: Catalog::default(), runs_all_tests: false });
+    let planner = Planner::new(options.jobs);
+    let state = Mutex::new(State { planner, catalog: Catalog::default(), runs_all_tests: false, unfinished: None });
     let driver =
         Driver { runs, options, started: Instant::now(), state, has_changed: Condvar::new(), memos: Memos::default() };
     thread::scope(|scope| {
@@ -62,14 +66,21 @@ pub(super) fn run<'a>(runs: Runs<'a>, options: &'a EnumerationOptions<'a>) -> En
     }
     let is_whole = results.has_reference && !results.gaps.iter().any(|gap| matches!(gap, Gap::FailedRun(_)));
     history.is_unfinished = !results.has_reference || progress.left + progress.pairs_left > 0;
+    let joint_coverage = catalog.add_to(&mut history, &ledger.traces(), is_whole);
+    state.unfinished.iter().for_each(|reference| history.add_tests(reference));
     Enumerated {
-        joint_coverage: catalog.add_to(&mut history, &ledger.traces(), is_whole),
+        joint_coverage,
         results,
         failed_tests: ledger.failed_tests().clone(),
         progress,
         time_of_attempts: planner.time_of_attempts() / options.jobs.get() as u32,
         history,
     }
+}
+
+fn has_any_test(reference: &Reference, names: &[String]) -> bool {
+    let names: BTreeSet<&str> = names.iter().map(String::as_str).collect();
+    reference.test_names().any(|name| names.contains(&**name))
 }
 
 impl State<'_> {
@@ -118,6 +129,11 @@ impl<'a> Driver<'a> {
             observer.progressed(state.planner.ledger().progress());
             self.has_changed.notify_all();
         }
+        if let Some(reference) = walker.into_unfinished() {
+            let (state, left_out) = (&mut *locked(&self.state), &self.runs.stepping.left_out);
+            state.runs_all_tests |= has_any_test(&reference, left_out);
+            state.unfinished = Some(reference);
+        }
     }
 
     /// Waits for the next work. The state stays locked, so that the catalog has what the planner has just assumed.
@@ -142,8 +158,10 @@ impl<'a> Driver<'a> {
         walked.plan = match result {
             Ok(None) => None,
             Ok(Some(Reached { recordings, attempts, results })) => {
-                recordings.into_iter().for_each(|(runs, recorded)| state.catalog.add_recording(&runs, recorded));
-                state.runs_all_tests |= state.catalog.has_any_test(&self.runs.stepping.left_out);
+                for (runs, recorded) in recordings {
+                    state.runs_all_tests |= has_any_test(&recorded.reference, &self.runs.stepping.left_out);
+                    state.catalog.add_recording(&runs, recorded);
+                }
                 Some(state.catalog.plan(attempts, results, self.options))
             }
             Err(Halt::Stopped) => return (WorkResult::Stopped, state),

@@ -12,7 +12,8 @@
 //!    waits until 50 requests or the whole suite are recorded, and the walker records these first.
 //! 3. The *first round* of each write route: its most promising fault, its race with itself, and its most promising
 //!    race with another request. Also the attempts that have failed in an earlier command, or whose route has changed
-//!    since. During the recording, they are left to the walker, which is already at their request.
+//!    since. During the recording, they are left to the walker, which is already at their request. If earlier
+//!    commands have made all these, it makes one other attempt, so that the verdict cannot be vacuous.
 //! 4. The recording, if it is the walker.
 //! 5. Of further attempts, pairs of racing requests, further confirmations and the first four seeds, the kind that is
 //!    furthest behind its share of the time. Further attempts get two shares, and each other kind one. Checks of
@@ -240,7 +241,8 @@ impl Planner {
                 return Some(leading);
             }
             if !knows_all {
-                return Some(Choice::Walk);
+                let has_attempt = [Lane::Leading, Lane::Attempts].iter().any(|lane| self.spent.contains_key(lane));
+                return first_in(Lane::Attempts).filter(|_| !has_attempt).or(Some(Choice::Walk));
             }
         }
         // An attempt that has left its suspicion to another one waits until that is decided.

@@ -9,25 +9,41 @@ use seedstorm_oracle::results::{AttemptEnd, CallResults, Gap, PointResult};
 use seedstorm_suite::selection::{contains, go_test, group_of};
 
 use super::runs::Runs;
-use super::{Enumerated, EnumerationOptions, driver};
+use super::work::{Dismissal, Event};
+use super::{Enumerated, EnumerationOptions, Observer, driver};
+
+/// The part of a name by which a runner skips a test. Go and Rust do not know the package, and Jasmine does not know
+/// the number of a repeated name.
+fn skipped_as(name: &str) -> &str {
+    let of_rust = name.split_once("::").filter(|(package, _)| !package.contains('.')).map(|(_, path)| path);
+    let unnumbered = name.strip_suffix(')').and_then(|it| it.trim_end_matches(char::is_numeric).strip_suffix(" ("));
+    go_test(name).or(of_rust).or(unnumbered).unwrap_or(name)
+}
 
 /// The tests that the next search leaves out. Go cannot skip a test and run one of its subtests.
 fn left_out(history: &History) -> Vec<String> {
-    let mut names = history.needless_tests();
+    let mut names: BTreeSet<String> = history.needless_tests().into_iter().collect();
     let parent = |name: &str| Some(name[..name.len() - go_test(name)?.split_once('/')?.1.len() - 1].to_owned());
     let parents: BTreeSet<String> = history.test_names().filter_map(parent).collect();
-    names.retain(|name| !parents.contains(name));
-    names
+    let kept: BTreeSet<&str> = history.test_names().filter(|name| !names.contains(*name)).map(skipped_as).collect();
+    names.retain(|name| !parents.contains(name) && !kept.contains(skipped_as(name)));
+    names.into_iter().collect()
 }
 
-/// Adds what an earlier search of the same command has found. Its attempts count too, unless the later one is complete.
-fn add_earlier(later: &mut CallResults, earlier: CallResults, is_complete: bool) {
+/// Announces the findings of a search with fewer tests that a complete one does not have.
+fn dismiss_earlier(complete: &CallResults, earlier: CallResults, observer: &dyn Observer) {
+    for finding in earlier.findings.into_iter().chain(earlier.unconfirmed) {
+        if !complete.findings.iter().any(|it| it.has_same_cause(&finding)) {
+            observer.on(&Event::Dismissed(finding, Dismissal::LaterTests));
+        }
+    }
+}
+
+/// Adds what an earlier search of the same command has found and tried.
+fn add_earlier(later: &mut CallResults, earlier: CallResults) {
     earlier.findings.into_iter().for_each(|finding| later.add_finding(finding));
     let unconfirmed = Vec::from_iter(earlier.unconfirmed.into_iter().filter(|finding| !later.has_equal(finding)));
     later.unconfirmed.extend(unconfirmed);
-    if is_complete {
-        return;
-    }
     let mut places: BTreeMap<_, usize> = later.points.iter().map(PointResult::key).zip(0..).collect();
     for mut point in earlier.points {
         point.attempts.retain(|attempt| attempt.end != AttemptEnd::NotTried);
@@ -68,7 +84,11 @@ pub(super) fn search(runs: &Runs<'_>, options: &EnumerationOptions<'_>) -> Enume
             is_selecting = found.history.keep_groups(failed.iter().map(|test| group_of(test).to_owned()), contains);
         }
         if let Some(earlier) = earlier {
-            add_earlier(&mut found.results, earlier.results, !found.history.is_unfinished);
+            if found.history.is_unfinished {
+                add_earlier(&mut found.results, earlier.results);
+            } else {
+                dismiss_earlier(&found.results, earlier.results, options.observer);
+            }
             found.progress.made += earlier.progress.made;
             found.progress.planned += earlier.progress.made;
             found.time_of_attempts += earlier.time_of_attempts;
@@ -78,5 +98,19 @@ pub(super) fn search(runs: &Runs<'_>, options: &EnumerationOptions<'_>) -> Enume
             return found;
         }
         earlier = Some(found);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::skipped_as;
+
+    #[test]
+    fn tests_that_a_runner_cannot_tell_apart_are_skipped_together() {
+        for [one, other] in [["a.TestCreate", "b.TestCreate"], ["a::api::adds", "b::api::adds"], ["a > x", "a > x (2)"]]
+        {
+            assert_eq!(skipped_as(one), skipped_as(other));
+        }
+        assert_ne!(skipped_as("a.py::test_x"), skipped_as("b.py::test_x"));
     }
 }

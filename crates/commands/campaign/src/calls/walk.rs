@@ -85,8 +85,11 @@ impl Walk {
         if !self.parts.is_due(stepper(self.run.driver())?) {
             return None;
         }
-        let reference = Reference::new(lifecycle(&mut *self.run).record_so_far()?).into();
-        Some(Recorded { reference, is_whole: false, failed_assertion: None })
+        Some(Recorded { reference: self.so_far()?.into(), is_whole: false, failed_assertion: None })
+    }
+
+    pub(super) fn so_far(&mut self) -> Option<Reference> {
+        lifecycle(&mut *self.run).record_so_far().map(Reference::new)
     }
 
     /// Records what follows the tests.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use seedstorm_oracle::attempts::{Attempt, attempts, keep_races};
+use seedstorm_oracle::reference::Reference;
 use seedstorm_oracle::results::{CallResults, Gap};
 
 use super::runs::{Halt, Runs};
@@ -55,6 +56,12 @@ impl Walker {
         Walked { steps: self.steps, tests: self.tests as u64, failed_tests, plan: None }
     }
 
+    /// What it has recorded, if it has not reached the end of the tests.
+    pub(super) fn into_unfinished(self) -> Option<Reference> {
+        let Stage::Walking(mut walk) = self.stage else { return None };
+        walk.so_far()
+    }
+
     fn count(&mut self, Recorded { reference, .. }: &Recorded) {
         (self.steps, self.tests) = (reference.steps(), reference.tests());
         self.failed_tests = reference.failing_tests().to_vec();
@@ -67,7 +74,12 @@ impl Walker {
             Stage::Walking(walk) => walk,
             Stage::Unsuited(first) => return self.record_again(trunk, first).map(Some),
         };
-        if walk.advance(trunk)? {
+        let has_more = walk.advance(trunk);
+        if matches!(has_more, Err(Halt::Stopped)) {
+            self.stage = Stage::Walking(walk);
+            return Err(Halt::Stopped);
+        }
+        if has_more? {
             (self.steps, self.tests) = (walk.steps, walk.tests);
             self.failed_tests.append(&mut walk.failed_tests);
             let mut reached = None;

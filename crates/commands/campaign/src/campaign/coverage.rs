@@ -132,6 +132,8 @@ pub enum CoverageGap {
     },
     /// Only calls were to be broken, and there is none.
     AnyCall,
+    /// Only races were asked for, and there is no pair of requests to race.
+    AnyPair,
     /// The tests send requests that should change data, and none of them has any effect.
     AnyWrite {
         /// Their routes, each with its statuses.
@@ -269,7 +271,7 @@ impl CoverageGap {
             }
             Self::Operation { .. } | Self::Verdict { .. } | Self::AnyCheck | Self::Assertion { .. } => None,
             Self::AnyCall | Self::AnyAttempt | Self::Calls { .. } | Self::Bug { .. } | Self::Workload => None,
-            Self::Served { .. } | Self::Unexamined { .. } | Self::AnyWrite { .. } => None,
+            Self::Served { .. } | Self::Unexamined { .. } | Self::AnyWrite { .. } | Self::AnyPair => None,
         }
     }
 
@@ -279,7 +281,7 @@ impl CoverageGap {
             Self::Operation { .. } | Self::Verdict { .. } | Self::AnyCheck | Self::Assertion { .. } => true,
             Self::AnyCall | Self::AnyAttempt | Self::Unexamined { .. } | Self::Calls { .. } => true,
             Self::Connection | Self::Tests { .. } | Self::Workload | Self::Served { .. } => true,
-            Self::AnyWrite { .. } => true,
+            Self::AnyWrite { .. } | Self::AnyPair => true,
             Self::Fault { .. } => job.document.value()["faults"]["at_least_once"] == true,
             _ => false,
         }

@@ -229,7 +229,8 @@ impl ScenarioResults {
 
     /// Fills [`missing`](Self::missing) for the merged shards of a suite.
     pub fn find_gaps_of_shards(&mut self) {
-        self.missing.retain(|gap| matches!(gap, CoverageGap::AnyCall | CoverageGap::AnyWrite { .. }));
+        self.missing
+            .retain(|gap| matches!(gap, CoverageGap::AnyCall | CoverageGap::AnyPair | CoverageGap::AnyWrite { .. }));
         self.missing.extend(CoverageGap::of_suite(&self.tally));
         let points = self.call_shards.and(self.calls.as_ref()).map_or(0, |calls| CallCounts::of(calls).remaining);
         self.missing.extend((points > 0).then_some(CoverageGap::Calls { points }));

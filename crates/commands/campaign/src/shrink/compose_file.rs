@@ -110,6 +110,10 @@ fn reference(scenario: &Scenario, settings: &Settings) -> Value {
     if !only.is_empty() {
         fields["only"] = only.into();
     }
+    // The trial run of the project would otherwise have the whole suite.
+    if let Some(tests) = &settings.run_tests {
+        fields["run_tests"] = to_value(tests);
+    }
     if let Some(script) = scenario.workload.get("script") {
         fields["workload"]["script"] = script.clone();
     }

@@ -74,8 +74,8 @@ pub(crate) struct Args {
     /// suite with at least 100 tests]
     #[arg(long, value_name = "N")]
     recheck_every: Option<u64>,
-    /// Use only these faults: `timing` delays threads, `calls` breaks each call once and lets requests race, `races` does
-    /// only the latter, and the others are the presets of `gate` [default: timing and calls]
+    /// Use only these faults: `timing` delays threads, `calls` breaks each call once and lets requests race, `races`
+    /// does only the latter, and the others are the presets of `gate` [default: timing and calls]
     #[arg(long, value_name = "LEVEL", value_parser = ["none", "timing", "calls", "races", "mild", "default", "harsh", "severe"])]
     faults: Option<String>,
     #[command(flatten)]

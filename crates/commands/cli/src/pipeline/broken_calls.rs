@@ -88,8 +88,8 @@ pub(super) fn run(
         history,
         observer: &stage,
     };
-    let began = (campaign.clock.now)();
     listener.on(Event::Began(Activity::Recording));
+    let began = (campaign.clock.now)();
     let enumerated = (suite.enumerate)(job.runner, &scenario, &plan, &enumeration);
     let mut found = std::mem::take(&mut *stage.found());
     let Enumerated { results, failed_tests, progress, time_of_attempts, history, joint_coverage } = match enumerated {
@@ -102,10 +102,9 @@ pub(super) fn run(
     }
     let is_cancelled = budget.is_interrupted() || options.fail_fast && found.has_violation || has_ended;
     if !is_cancelled && !matches!(campaign.limit, TimeLimit::None) {
-        let Progress { made, planned, left, .. } = progress;
         let time_of_test = (campaign.clock.now)().saturating_duration_since(began) / results.tests.max(1) as u32;
         let (has_slow_tests, has_cache) = (!results.has_reference && time_of_test >= SLOW_TEST, history_file.is_some());
-        let incomplete = Incomplete::of(&results, [made, planned, left], time_of_attempts);
+        let incomplete = incomplete(&results, suite.faults, progress, time_of_attempts);
         found.incomplete = incomplete.map(|it| Incomplete { has_slow_tests, has_cache, ..it });
     }
     if has_no_point(&results) && !campaign.has_only_calls() {
@@ -118,6 +117,16 @@ pub(super) fn run(
         }
     }
     BrokenCalls { results: Some(results), failed_tests, ..found }
+}
+
+/// What is left to do. Pairs count only if nothing else was asked for, and their time is not known.
+fn incomplete(results: &CallResults, faults: SuiteFaults, progress: Progress, spent: Duration) -> Option<Incomplete> {
+    if faults != SuiteFaults::Races {
+        return Incomplete::of(results, [progress.made, progress.planned, progress.left], spent);
+    }
+    let CallCounts { attempts, pairs_left, .. } = CallCounts::of(results);
+    let runs = [attempts, attempts + pairs_left + progress.left, progress.pairs_left + progress.left];
+    Incomplete::of(results, runs, spent).map(|it| Incomplete { seconds_left: None, ..it })
 }
 
 impl Stage<'_> {

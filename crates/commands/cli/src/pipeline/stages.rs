@@ -18,7 +18,7 @@ use seedstorm_oracle::results::WriteRoute;
 
 use super::broken_calls::{self, BrokenCalls};
 use super::budget::Budget;
-use super::campaign::{Campaign, Ended};
+use super::campaign::{Campaign, Ended, SuiteFaults};
 use super::case::{Case, Pipeline};
 use super::follow_up::unless_cancelled;
 use super::seeds::Seeds;
@@ -164,7 +164,8 @@ impl<'a> Found<'a> {
             errors.extend(usual.err().map(CliError::input));
         }
         if campaign.has_only_calls() && results.calls.as_ref().is_some_and(has_no_point) {
-            results.missing.push(CoverageGap::AnyCall);
+            let has_only_races = campaign.suite.as_ref().is_some_and(|suite| suite.faults == SuiteFaults::Races);
+            results.missing.push(if has_only_races { CoverageGap::AnyPair } else { CoverageGap::AnyCall });
         }
         if let Some(calls) = results.calls.as_ref().filter(|calls| calls.has_only_refused_writes()) {
             let routes = calls.write_routes.iter().map(WriteRoute::with_statuses).collect();
@@ -206,7 +207,8 @@ impl<'a> Found<'a> {
         self.errors.extend(self.pipeline.explain_all(self.of_calls.iter_mut().collect(), self.pipeline.jobs).err());
     }
 
-    /// Repeats the sampled seeds in another process, or the run of the first violation in their place. Only then can their frequencies become what is usual.
+    /// Repeats the sampled seeds in another process, or the run of the first violation in their place. Only then can
+    /// their frequencies become what is usual.
     fn check_determinism(&mut self) {
         let (Pipeline { job, jobs, budget, listener, .. }, check) = (self.pipeline, &mut self.results.recheck);
         let stop = budget.final_flag();

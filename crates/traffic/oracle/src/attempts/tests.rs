@@ -33,21 +33,22 @@ fn places(run: &str, fault: Injection) -> Vec<String> {
 
 #[test]
 fn the_faults_depend_on_the_call() {
-    let of_write = [Outage, LostReply, Kill, RepeatedOutage].as_slice();
+    let of_write = [Outage, LostReply, RepeatedOutage, Kill].as_slice();
     let of_read = [Outage, RepeatedOutage].as_slice();
+    let of_job = [Outage, LostReply, Kill, RepeatedOutage].as_slice();
     for (call, expected) in [
-        ("api>db INSERT INTO orders", [Outage, LostReply, Duplicate, Kill, RepeatedOutage].as_slice()),
-        ("api>db INSERT INTO orders [background]", of_write),
+        ("api>db INSERT INTO orders", [Outage, LostReply, Duplicate, RepeatedOutage, Kill].as_slice()),
+        ("api>db INSERT INTO orders [background]", of_job),
         ("api>db INSERT INTO orders [uncommitted]; api>db COMMIT", &[Outage, Duplicate, RepeatedOutage]),
         ("api>db UPDATE orders", of_write),
         ("api>db UPDATE orders [empty]", of_read),
         ("api>db SELECT 1", of_read),
         ("api>redis GET price", of_read),
         ("api>redis DEL price", of_write),
-        ("worker>redis BRPOP jobs [background]", of_write),
+        ("worker>redis BRPOP jobs [background]", of_job),
         ("worker>redis BRPOP jobs [background, empty]", of_read),
         ("worker>redis BRPOP jobs [background, early]", &[LostReply, Kill]),
-        ("api>shop POST /pay", &[Outage, LostReply, Silence, Kill, RepeatedOutage]),
+        ("api>shop POST /pay", &[Outage, LostReply, Silence, RepeatedOutage, Kill]),
         ("api>shop POST /pay [http2]", of_write),
         ("api>shop GET /price", &[Outage, LostReply, Silence, RepeatedOutage]),
         ("api>queue data to port 5672", of_read),
@@ -59,7 +60,7 @@ fn the_faults_depend_on_the_call() {
 
 #[test]
 fn the_faults_depend_on_the_request() {
-    assert_eq!(faults("POST /a -> 201 [http2]; api>db INSERT INTO a"), [Outage, LostReply, Kill, RepeatedOutage]);
+    assert_eq!(faults("POST /a -> 201 [http2]; api>db INSERT INTO a"), [Outage, LostReply, RepeatedOutage, Kill]);
     let limited_reads = "GET /b -> 200; api>redis INCR hits; GET /c -> 200; api>redis INCR hits";
     let limited_order = format!("POST /a -> 201; api>redis INCR hits; api>db INSERT INTO a; {limited_reads}");
     assert_eq!(faults(&limited_order), [Outage, LostReply, RepeatedOutage]);
@@ -94,7 +95,7 @@ fn outages_of_writes_come_first_then_cheap_faults_then_the_rest() {
     let attempts = all_attempts(&reference(&format!("GET /a -> 200; api>db SELECT 1; {ORDER}")));
     let order: Vec<_> = attempts.iter().map(|it| (it.step, it.fault)).collect();
     let cheap = [(1, Outage), (0, Outage), (1, LostReply), (1, Duplicate)];
-    assert_eq!(order, [&cheap[..], &[(1, Kill), (1, RepeatedOutage), (0, RepeatedOutage)]].concat());
+    assert_eq!(order, [&cheap[..], &[(1, RepeatedOutage), (0, RepeatedOutage), (1, Kill)]].concat());
 }
 
 #[test]
@@ -113,9 +114,9 @@ fn each_route_gets_its_most_promising_fault_before_any_gets_its_second() {
          POST /cached -> 201; api>db UPDATE b; api>redis SET log; api>redis DEL b
          POST /queued -> 202; api>redis LPUSH jobs; worker>db UPDATE c [background]; worker>db UPDATE d [background]",
     );
-    let attempts = all_attempts(&reference);
+    let attempts = Vec::from_iter(all_attempts(&reference).into_iter().filter(|it| !it.is_pair()));
     let first = attempts.iter().take_while(|it| it.is_first_of_route()).map(|it| (it.fault, &*it.call.call.shape));
-    assert_eq!(Vec::from_iter(first), [(Outage, "DEL b"), (Outage, "UPDATE c"), (Outage, "UPDATE a")]);
+    assert_eq!(Vec::from_iter(first), [(Outage, "UPDATE a"), (Outage, "DEL b"), (Outage, "UPDATE c")]);
     assert_eq!([&*attempts[3].call.call.shape, &attempts[4].call.call.shape], ["SET log", "UPDATE d"]);
 }
 
@@ -220,7 +221,7 @@ fn an_exempt_service_is_spared() {
         ("api", FaultKind::Request, [].as_slice()),
         ("db", FaultKind::Request, &[]),
         ("api", FaultKind::Kill, &[Outage, LostReply, RepeatedOutage]),
-        ("db", FaultKind::Kill, &[Outage, LostReply, Kill, RepeatedOutage]),
+        ("db", FaultKind::Kill, &[Outage, LostReply, RepeatedOutage, Kill]),
     ] {
         let services = Named { reference: &reference, exempt: Some((service, kind)), container: "" };
         let (attempts, results) = attempts(&reference, &services);

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::harmless::is_time;
+use crate::harmless::{is_revision, is_time};
 use crate::record::Played;
 use crate::results::Unjudged;
 use crate::rows::{ABSENT, PRESENT, Row, State, TIME, hash_of_key, is_same};
@@ -103,6 +103,16 @@ impl Script {
         expected
     }
 
+    /// Whether the first request changes no cell but those of logs and revisions, which only record that it was made.
+    fn shows_only_records(&self, expected: &Expected) -> bool {
+        let is_record = |Cell { table, place, .. }: &Cell| match place {
+            Place::Column(_, column) => is_revision(column) || is_time(column),
+            _ => self.table(table).is_some_and(|it| it.is_log),
+        };
+        let values = expected.alone.iter().take(1).flat_map(|once| &once.values);
+        expected.cells.iter().zip(values).all(|(cell, value)| is_record(cell) || !cell.is_changed(value))
+    }
+
     /// Why the cells do not show what the first request does.
     pub(super) fn blind_spot(&self, before: &State, once: &Played, expected: &Expected) -> Option<Unjudged> {
         let Reading::Rows { tables, .. } = &self.reading else {
@@ -119,10 +129,13 @@ impl Script {
         if !self.unchecked_tables(once).is_empty() {
             return Some(Unjudged::UnreadableTable);
         }
-        if expected.shows_change() {
-            return None;
-        }
         let ignored = Vec::from_iter(written().flat_map(|name| changed_columns(name, before, &once.state)));
+        let has_ignored_value = ignored
+            .iter()
+            .any(|(column, value)| once.state.normalised(value, column, "") != TIME && !is_revision(column));
+        if expected.shows_change() {
+            return (has_ignored_value && self.shows_only_records(expected)).then_some(Unjudged::Bookkeeping);
+        }
         let has_other_rows = written()
             .any(|name| before.tables.get(name).map(|it| it.count) != once.state.tables.get(name).map(|it| it.count));
         if has_other_rows || ignored.iter().any(|(column, value)| once.state.normalised(value, column, "") != TIME) {

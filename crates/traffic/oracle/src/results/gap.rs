@@ -75,6 +75,8 @@ const NO_SNAPSHOT: &str = "a snapshot could not be taken, so some runs start ear
 const FAILURE_IN_BODY: &str = "routes whose bodies seem to report a failure even without a fault are not checked";
 const UNREAD_ROWS: &str = "its rows cannot be read; let its test read the data back";
 const OVERLAPPING: &str = "writes are not checked for requests that overlap with others";
+const WRITES_TO_SQLITE: &str =
+    "writes to an SQLite file, so races and partial writes were not checked there; they are with PostgreSQL or MySQL";
 const NO_CALLS: &str = "no service calls another one while it serves the tests, so there is no call to break; run \
     the application's dependencies as services of their own";
 const IN_PROCESS: &str = "no request of the tests makes a server call another service, so they seem to call the \
@@ -145,10 +147,7 @@ impl fmt::Display for Gap {
                  lock or a job that is left behind, or else for data that the failed test has not removed"
             ),
             Self::Overlapping(routes) => format!("{OVERLAPPING}: {}; send each alone in one test", some_of(routes)),
-            Self::Sqlite(service) => format!(
-                "{service} writes to an SQLite file, so races and partial writes were not checked there; they are \
-                 with PostgreSQL or MySQL"
-            ),
+            Self::Sqlite(service) => format!("{service} {WRITES_TO_SQLITE}"),
             Self::NoSnapshot(why) => format!("{NO_SNAPSHOT}: {why}"),
             Self::LiveSession => LIVE_SESSION.to_owned(),
             Self::FailureInBody(routes) => format!("{FAILURE_IN_BODY}: {}", some_of(routes)),

@@ -126,9 +126,10 @@ fn damage(run: Comparison<'_>, played: &Played, values: &[String], expected: &Ex
     if last.answer.is_success() {
         let undone = changed().find(|&index| is_undone(expected, index, &values[index]) && !run.has_other_write());
         let summary = "the retry of a failed request succeeds, but leaves out a part of the work";
-        return undone.and_then(|index| found(summary, Some(index), false));
+        return undone.and_then(|index| found(summary, Some(index), last == failure));
     }
-    if !has_working_links(run, played) {
+    // A cooldown counts failed requests too.
+    if !has_working_links(run, played) || last.answer == Answer::Http(429) && !run.has_written() {
         return None;
     }
     let is_repeated = last == failure;
@@ -136,11 +137,12 @@ fn damage(run: Comparison<'_>, played: &Played, values: &[String], expected: &Ex
     let is_missing =
         |&index: &usize| expected.cells[index].place == Place::Count && once.values[index] != values[index];
     if let Some(index) = changed().find(is_missing).filter(|_| is_unfinished) {
-        return found(
-            "a failed request leaves a part of its rows, and its retries are refused",
-            Some(index),
-            is_repeated,
-        );
+        let summary = if has_left_claim(run) && !run.has_written() {
+            "a failed request leaves a key in Redis, and its retries are refused"
+        } else {
+            "a failed request leaves a part of its rows, and its retries are refused"
+        };
+        return found(summary, Some(index), is_repeated);
     }
     // Another write may have marked the row as failed on purpose.
     if let Some(index) = changed().find(|&it| is_half_filled(expected, it, &values[it]) && !run.has_other_write()) {
@@ -226,6 +228,14 @@ mod tests {
         check_script([USUAL, FAILED], &controls, "500 200! | 1 n=5", "");
         let claimed = "POST /a -> 500; api>redis SET key; api>db INSERT INTO a [broken]";
         assert!(is_worth_retrying(Case::new(USUAL, claimed).comparison()));
+    }
+
+    #[test]
+    fn a_cooldown_may_refuse_the_retries_of_a_request_that_has_left_no_row() {
+        let controls = ["|", "201 | 1 n=1", "201 429 | 1 n=1", "201 | 1 n=1"];
+        let claimed = "POST /a -> 500; api>redis SET key; api>db INSERT INTO a [broken]; api>redis SET key [third]";
+        check_script([USUAL, claimed], &controls, "500 409 409 |", "stuck_retry");
+        check_script([USUAL, claimed], &controls, "500 429 429 |", "");
     }
 
     #[test]

@@ -17,6 +17,16 @@ use Verdict::{Serial, Violation, Warning};
 /// The controls are the results of no request, of A, and of both. A different B adds its own, and that of B then A.
 /// `change` edits the table `t`.
 fn judge_with(controls: &[&str], together: &str, change: fn(&mut ComparedTable)) -> Verdict {
+    judge_calls(PUSH, controls, together, change)
+}
+
+/// The same if the pushes stand for this call.
+fn judge_calls(call: &str, controls: &[&str], together: &str, change: fn(&mut ComparedTable)) -> Verdict {
+    let played = |text: &str| {
+        let mut played = played(text);
+        played.state.calls = played.state.calls.into_values().map(|count| (call.into(), count)).collect();
+        played
+    };
     let mut case = Case::new("POST /a -> 200", "fault overtake; POST /a -> 200; api>db UPDATE t -> ok [broken]");
     let (ignored, is_unread, is_log, is_purged) = Default::default();
     let table = Table { schema: None, name: "t".into() };
@@ -27,7 +37,7 @@ fn judge_with(controls: &[&str], together: &str, change: fn(&mut ComparedTable))
         sends: vec![Send::default(), Send { other, ..Send::default() }],
         order: Order::Overtaking,
         reading: Reading::Rows { link: ["api".into(), "db".into()], tables: vec![table], before_table: None },
-        counted_calls: vec![PUSH.into()],
+        counted_calls: vec![call.into()],
         ..Script::default()
     };
     let mut play = |it: Script| {
@@ -53,6 +63,16 @@ fn a_second_push_is_a_violation_even_if_its_request_is_refused() {
 }
 
 #[test]
+fn a_post_that_one_request_repeats_is_a_warning_and_one_that_both_make_is_a_violation() {
+    let of_post = |controls: &[&str], together| judge_calls("POST /calculate", controls, together, |_| {});
+    let retried = ["| 1 n=0", "200 | 1 n=1 | pushes=1", "200 200 | 1 n=2 | pushes=2"];
+    assert_eq!(of_post(&retried, "200 200 | 1 n=2 | pushes=3"), Warning(Harmless::Retried));
+    assert_eq!(judge(&retried, "200 200 | 1 n=2 | pushes=3"), Violation);
+    let once = ["| 1 paid=f", "200 | 1 paid=t | pushes=1", "200 409 | 1 paid=t | pushes=1"];
+    assert_eq!(of_post(&once, "200 200 | 1 paid=t | pushes=2"), Violation);
+}
+
+#[test]
 fn a_second_success_is_a_violation_if_it_takes_an_amount_or_passes_a_precondition() {
     let with = |[before, after]: [&str; 2], refusal: &str| {
         let [once, twice, together] =
@@ -62,6 +82,9 @@ fn a_second_success_is_a_violation_if_it_takes_an_amount_or_passes_a_preconditio
     assert_eq!(with(["balance=100", "balance=0"], "409"), Violation);
     assert_eq!(with(["balance=100", "balance=0"], "200!"), Violation);
     assert_eq!(with(["text=a", "text=b"], "412"), Violation);
+    assert_eq!(with(["stock=1", "stock=0"], "409"), Violation);
+    assert_eq!(with(["published=0", "published=1"], "409"), Warning(Harmless::SameWish));
+    assert_eq!(with(["published=1", "published=0"], "409"), Warning(Harmless::SameWish));
     assert_eq!(with(["status=0", "status=1"], "409"), Warning(Harmless::SameWish));
     assert_eq!(with(["credit=0 used=f", "credit=10 used=t"], "409"), Warning(Harmless::SameWish));
     assert_eq!(with(["text=a", "text=b"], "200"), Serial);

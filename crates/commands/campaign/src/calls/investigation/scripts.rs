@@ -83,7 +83,7 @@ impl Investigation<'_, '_> {
                 end = Some(self.hold_at_each_place(script, &plan)?);
             }
             Err(NoControl::Unrelated) => {
-                (self.blind_spot, end) = (Some(Unjudged::Unrelated), Some(AttemptEnd::Recovered))
+                (self.blind_spot, end) = (Some(Unjudged::Unrelated), Some(AttemptEnd::Recovered));
             }
             Err(NoControl::Unreadable) => needs_answers = true,
         }
@@ -99,11 +99,11 @@ impl Investigation<'_, '_> {
                 end = end.max(Some(self.hold_at_each_place(script, &plan)?));
             }
             Err(NoControl::Unrelated) if end.is_none() => {
-                (self.blind_spot, end) = (Some(Unjudged::Unrelated), Some(AttemptEnd::Recovered))
+                (self.blind_spot, end) = (Some(Unjudged::Unrelated), Some(AttemptEnd::Recovered));
             }
             Err(NoControl::Unrelated) => {}
             Err(NoControl::Unreadable) if plan.rows.is_some() && end.is_none() => {
-                self.blind_spot = Some(Unjudged::UnreadableTable)
+                self.blind_spot = Some(Unjudged::UnreadableTable);
             }
             Err(NoControl::Unreadable) => self.blind_spot = self.blind_spot.or(Some(Unjudged::Unread)),
         }
@@ -176,11 +176,10 @@ impl Investigation<'_, '_> {
         let (screening, mut end) = (self.first.clone(), None);
         let (short, long) = self.attempt.retry_times();
         if self.retry_after(short)?.is_some_and(|run| differs(&run)) {
-            for &freeze in long {
-                if let Some(run) = self.retry_after(freeze)? {
-                    end = if differs(&run) { self.follow_objections(&run)? } else { None };
-                    break;
-                }
+            match long.iter().find_map(|&freeze| self.retry_after(freeze).transpose()).transpose()? {
+                Some(run) if differs(&run) => end = self.follow_objections(&run)?,
+                Some(_) => {}
+                None => self.checked.gaps.push(Gap::FailingControl(screening.route.to_string())),
             }
         }
         self.first = screening;

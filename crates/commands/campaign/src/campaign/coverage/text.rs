@@ -129,6 +129,7 @@ impl CoverageGap {
                  otherwise it needs a longer workload.timeout",
             ),
             Self::AnyCall => words("there is no call to break", "; --faults timing needs none"),
+            Self::AnyPair => words("there is no pair of requests to race", "; leave out --faults races"),
             Self::AnyWrite { routes } => words(
                 "no request that should write has any effect",
                 format!(

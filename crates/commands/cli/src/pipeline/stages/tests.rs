@@ -219,7 +219,7 @@ fn a_violation_is_confirmed_before_the_time_runs_out() {
 #[test]
 fn a_violation_that_is_not_confirmed_in_time_leaves_the_exit_code() {
     let ran = Setup { enumerate: enumerate::<1, 999>, ..PASSING }.run();
-    ran.assert(CampaignVerdict::Incomplete, "--shard; 1 unconfirmed violation");
+    ran.assert(CampaignVerdict::Incomplete, "seconds; 1 unconfirmed violation");
     assert!(matches!(&ran.files[..], [file] if ran.report.contains(file)), "{:?}", ran.files);
 }
 
