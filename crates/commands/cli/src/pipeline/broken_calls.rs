@@ -104,7 +104,7 @@ pub(super) fn run(
     if !is_cancelled && !matches!(campaign.limit, TimeLimit::None) {
         let time_of_test = (campaign.clock.now)().saturating_duration_since(began) / results.tests.max(1) as u32;
         let (has_slow_tests, has_cache) = (!results.has_reference && time_of_test >= SLOW_TEST, history_file.is_some());
-        let incomplete = incomplete(&results, suite.faults, progress, time_of_attempts);
+        let incomplete = incomplete(&results, &suite.faults, progress, time_of_attempts);
         found.incomplete = incomplete.map(|it| Incomplete { has_slow_tests, has_cache, ..it });
     }
     if has_no_point(&results) && !campaign.has_only_calls() {
@@ -120,8 +120,8 @@ pub(super) fn run(
 }
 
 /// What is left to do. Pairs count only if nothing else was asked for, and their time is not known.
-fn incomplete(results: &CallResults, faults: SuiteFaults, progress: Progress, spent: Duration) -> Option<Incomplete> {
-    if faults != SuiteFaults::Races {
+fn incomplete(results: &CallResults, faults: &SuiteFaults, progress: Progress, spent: Duration) -> Option<Incomplete> {
+    if *faults != SuiteFaults::Races {
         return Incomplete::of(results, [progress.made, progress.planned, progress.left], spent);
     }
     let CallCounts { attempts, pairs_left, .. } = CallCounts::of(results);

@@ -183,8 +183,8 @@ fn a_failing_test_calls_for_a_seed_at_once() {
 }
 
 #[test]
-fn a_first_attempt_that_an_earlier_command_has_made_does_not_delay_the_recording() {
+fn a_first_attempt_that_an_earlier_command_has_made_gives_way_to_one_untried_attempt() {
     let mut suite = example(1, Truth::Nothing);
     suite.attempts[0].urgency = Urgency::Tried(1);
-    assert_eq!(order(&suite, 4), "walk walk 3 walk");
+    assert_eq!(order(&suite, 4), "walk 1 walk 3");
 }
