@@ -175,7 +175,7 @@ def against(other: str, project: Path) -> None:
 
 def main() -> None:
     if sys.argv[2:3] == ["against"]:
-        for project in sys.argv[4:] or [APP]:
+        for project in sys.argv[4:] or [str(APP)]:
             against(sys.argv[3], Path(project))
         return
     parts = sys.argv[2:] or ["order", "cores", "growth"]

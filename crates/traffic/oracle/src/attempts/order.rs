@@ -96,7 +96,9 @@ fn postpone_repeated(attempts: &mut [Attempt], points: &[Point<'_>]) {
 fn promote_promising(attempts: &mut [Attempt], reference: &Reference, points: &[Point<'_>]) {
     let racing = promote_races(attempts, points);
     let mut best = BTreeMap::new();
-    for (index, attempt) in attempts.iter_mut().enumerate().filter(|(_, it)| !it.is_optional()) {
+    for (index, attempt) in
+        attempts.iter_mut().enumerate().filter(|(_, it)| !it.is_optional() && !it.is_first_of_route())
+    {
         let Some(point) = points.get(attempt.place.0) else { continue };
         let at @ Occurrence { step, call, .. } = point.occurrences[0];
         let is_late = point.does_work && (call.is_background || at.follows_commit(reference));
@@ -131,7 +133,21 @@ fn promote_races<'a>(attempts: &mut [Attempt], points: &[Point<'a>]) -> BTreeSet
     for (&(_, is_itself), &(.., index)) in &best {
         attempts[index].pass = if is_itself { Pass::FirstOfLikely } else { Pass::First };
     }
-    best.into_keys().filter(|&(_, is_itself)| is_itself).map(|(route, _)| route).collect()
+    best.retain(|&(_, is_itself), _| is_itself);
+    best.values().for_each(|&(.., index)| promote_duplicate(attempts, index));
+    best.into_keys().map(|(route, _)| route).collect()
+}
+
+/// A race with itself leaves a second INSERT to `request_race`, which needs the duplicate that follows the same read.
+fn promote_duplicate(attempts: &mut [Attempt], race: usize) {
+    let (step, held) =
+        (attempts[race].step, attempts[race].race.as_ref().and_then(|it| Some(it.holds[0].first()?.0.id)));
+    let is_after_read = |it: &&mut Attempt| {
+        (it.fault, it.step, it.pass) == (Injection::Duplicate, step, Pass::CheapFaults) && Some(it.call.id) >= held
+    };
+    if let Some(duplicate) = attempts.iter_mut().filter(is_after_read).min_by_key(|it| it.call.id) {
+        duplicate.pass = Pass::FirstOfLikely;
+    }
 }
 
 /// Sorts the attempts of a schedule. The first of its points are these.
@@ -175,6 +191,15 @@ mod tests {
         let (fault, race) = ("PUT /a/# outage", "PUT /a/# another request");
         assert_eq!(Vec::from_iter(names), [fault, race, "POST /log outage", race, "DELETE /a/# outage"]);
         assert!(all.iter().filter(|it| it.fault == Injection::Kill).all(super::Attempt::is_optional));
+    }
+
+    #[test]
+    fn a_route_that_checks_and_then_inserts_gets_its_duplicate_in_the_first_round() {
+        let run = "POST /a -> 201; api>db INSERT INTO log; api>db SELECT FROM a; api>db INSERT INTO a";
+        let all = attempts(&reference(run), &Plain).0;
+        let first = all.iter().filter(|it| it.is_first_of_route() && it.fault == Injection::Duplicate);
+        assert_eq!(Vec::from_iter(first.map(|it| &*it.call.call.shape)), ["INSERT INTO a"]);
+        assert!(all.iter().any(|it| it.is_first_of_route() && it.fault == Injection::Outage));
     }
 
     #[test]

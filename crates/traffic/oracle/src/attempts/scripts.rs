@@ -39,7 +39,7 @@ pub(super) struct Race {
     /// The second request, unless it is the first again.
     other: Option<Request>,
     /// The calls at which the first request is held, with their numbers, and those at which the second is.
-    holds: [Vec<(SeenCall, u32)>; 2],
+    pub(super) holds: [Vec<(SeenCall, u32)>; 2],
     /// A hash of the second request.
     pub(super) partner: u64,
     /// Whether the first request is held before it changes old rows of a table in which the second does that too.
