@@ -23,7 +23,8 @@ APP = Path(__file__).resolve().parent / "app"
 SEEDSTORM = str(Path(sys.argv[1]).resolve())
 RECORDED, FOUND, COMPLETE = "to break in", "^found", "the search is complete"
 # Version 0.6 announces warnings in the same way.
-CONFIRMED = r"^found: (false_success|lost_work|no_recovery|double_write|request_race|lost_update|stuck_retry) in \S+ \S+"
+VIOLATIONS = "false_success|lost_work|no_recovery|double_write|request_race|lost_update|stuck_retry"
+CONFIRMED = rf"^found: ({VIOLATIONS}) in \S+ \S+"
 
 
 def tree(root: int) -> dict[int, int]:
