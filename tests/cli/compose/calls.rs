@@ -252,17 +252,19 @@ fn a_violation_stays_if_later_tests_use_its_route_and_check_nothing() {
     if require(PYTHON) {
         let lab = with_store("moved.py", ", x-seedstorm: {exempt: kill}");
         let test = "import web
-print('1..2')
-answers = [web.call('api', it) for it in ('PUT /notes/7', 'PUT /sessions/1', 'GET /notes/7')]
-print('ok' if answers[0] == answers[2] else 'not ok', '1 - checks', flush=True)
+print('1..3')
+web.call('api', 'PUT /sessions/1')
+print('ok 1 - logs in', flush=True)
+answers = [web.call('api', it) for it in ('PUT /notes/7', 'GET /notes/7')]
+print('ok' if answers[0] == answers[1] else 'not ok', '2 - checks', flush=True)
 web.call('api', 'PUT /notes/8'), web.call('api', 'GET /notes/8')
-print('ok 2 - checks nothing', flush=True)";
+print('ok 3 - checks nothing', flush=True)";
         lab.write("moved.py", test);
         let said = expect(&lab, 1, &format!("{TEST} --jobs 1"));
         assert_eq!(findings(&lab), ["false_success PUT /notes/#", "wrong_status PUT /sessions/#"]);
         let position = |text: &str| said.err.find(text).unwrap_or_else(|| panic!("{}", said.err));
         assert!(position("warning: wrong_status in PUT /sessions/#") < position("calls to break in"));
-        assert_has(&said.out, &["2 of 2 write routes had a fault; 2 of 2 tests ran"]);
+        assert_has(&said.out, &["2 of 2 write routes had a fault; 3 of 3 tests ran"]);
     }
 }
 
