@@ -272,6 +272,21 @@ mod tests {
     }
 
     #[test]
+    fn ten_times_the_routes_give_about_ten_times_the_pairs() {
+        let resource = |number: u8| {
+            let name = format!("t{}{}", char::from(b'a' + number / 10), char::from(b'a' + number % 10));
+            let reads = format!("api>db SELECT FROM users; api>db SELECT FROM {name}");
+            format!(
+                "POST /{name} -> 201; {reads}; api>db INSERT INTO {name}
+                 PUT /{name}/# -> 200; {reads}; api>db UPDATE {name}
+                 DELETE /{name}/# -> 200; {reads}; api>db DELETE FROM {name};"
+            )
+        };
+        let [few, many] = [5, 50].map(|count| described(&String::from_iter((0..count).map(resource))).len());
+        assert!(few >= 15 && many <= 10 * few, "{few} and {many}");
+    }
+
+    #[test]
     fn a_write_is_held_only_after_a_call_that_the_other_request_influences() {
         assert_eq!(described(EDIT), ["0 with itself: UPDATE notes"]);
         let unrelated = "PUT /notes/# -> 200; api>db SELECT FROM users; api>db UPDATE notes";
