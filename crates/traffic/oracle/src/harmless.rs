@@ -1,7 +1,5 @@
 //! The one list of differences that usually harm nobody. They give the warning `minor_difference`, and no violation.
 
-use crate::rows::NULL;
-
 /// Why a difference is no violation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Harmless {
@@ -123,7 +121,7 @@ pub(crate) fn is_quantity(column: &str) -> bool {
 /// Whether a number has changed as a flag does. MySQL stores booleans as numbers, but a stock also goes from 1 to 0.
 pub(crate) fn is_flag(column: &str, [before, after]: [&str; 2]) -> bool {
     let is_participle = words(column).last().is_some_and(|word| word.ends_with("ed"));
-    after == "1" && ["0", NULL].contains(&before) || [before, after] == ["1", "0"] && is_participle
+    [before, after] == ["0", "1"] || [before, after] == ["1", "0"] && is_participle
 }
 
 #[cfg(test)]

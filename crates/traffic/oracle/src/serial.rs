@@ -8,7 +8,7 @@ use crate::comparison::Comparison;
 use crate::experiment::UsualWrite;
 use crate::harmless::{self, Harmless};
 use crate::record::Played;
-use crate::rows::{ABSENT, TIME, are_same, is_same, items};
+use crate::rows::{ABSENT, NULL, TIME, are_same, is_same, items};
 use crate::script::{Cell, Control, Expected, Place, Script};
 
 /// What no serial order explains.
@@ -101,6 +101,7 @@ impl<'a> Race<'a> {
 
     fn is_flag(&self, index: usize) -> bool {
         let Cell { place, before, .. } = &self.expected.cells[index];
+        let before = if before == NULL { "0" } else { before };
         matches!(place, Place::Column(_, column) if harmless::is_flag(column, [before, &self.values[index]]))
     }
 
