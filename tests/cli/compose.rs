@@ -7,6 +7,7 @@ mod assertions;
 mod calls;
 mod commands;
 mod corpus;
+mod credentials;
 mod differences;
 mod docker;
 mod exits;

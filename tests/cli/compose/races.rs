@@ -19,7 +19,7 @@ fn without_rows_a_lost_update_shows_in_the_answers_and_can_be_kept_or_accepted()
     }
     let lab = with_store("counts");
     let report = expect(&lab, 1, &format!("{} --fail-fast --jobs 1", TEST.replace(" --no-shrink", ""))).out;
-    let shown = ["A: PUT /counts/# B: PUT /counts/#", "body.count of GET /counts/# is 1", "2 if B follows A"];
+    let shown = ["A: PUT /counts/# | B: PUT /counts/#", "body.count of GET /counts/# together 200, 200 1 in turn 200, 200 2"];
     assert_has(&report, &shown);
     assert_has(&report, &["judged by the answers to the GETs", "1 pair of requests raced", "one atomic operation"]);
     std::fs::create_dir(lab.path("kept")).unwrap();
@@ -33,6 +33,14 @@ fn without_rows_a_lost_update_shows_in_the_answers_and_can_be_kept_or_accepted()
     lab.write("web.py", &web);
     lab.write(".seedstorm-accept", "request_race PUT /counts/#\n");
     assert_has(&expect(&lab, 0, TEST).out, &["1 accepted finding"]);
+}
+
+#[test]
+fn races_alone_are_vacuous_if_no_request_reads_before_it_writes() {
+    if require(PYTHON) {
+        let report = expect(&with_store("contacts"), 5, "test --faults races --jobs 1").out;
+        assert_has(&report, &["VACUOUS", "no pair"]);
+    }
 }
 
 #[test]
@@ -78,7 +86,7 @@ fn races_retries_slow_commits_and_deployments_show_in_postgres() {
     let report = expect(&lab, 1, TEST).out;
     let expected = ["lost_update PUT /stocks/#", "stuck_retry PUT /teams/#", "race_error PUT /teams/#"];
     assert_eq!(findings(&lab)[..3], expected, "{report}");
-    assert_has(&report, &[r#"Stock; "all".left of row 1 is 49"#, "the number of rows in owners is 0"]);
+    assert_has(&report, &[r#"Stock; "all".left of row 1"#, "together 200, 200 49", "the number of rows in owners is 0"]);
     let all = calls(&lab)["findings"].take();
     for shard in 1..=2 {
         let command = format!("{} --shard {shard}/2", TEST.replace("results.json", &format!("{shard}.json")));

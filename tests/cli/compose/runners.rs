@@ -49,6 +49,20 @@ fn jasmine_rspec_and_minitest_report_each_test() {
 }
 
 #[test]
+fn rspec_numbers_equal_names_and_reports_an_error_outside_of_examples() {
+    if !require("/usr/bin/rspec") {
+        return;
+    }
+    let spec = "describe 'sums' do\n  after(:context) { raise 'rows are left' }\n  it('adds') {}\n  \
+                it('adds') { raise 'no sum' }\nend";
+    let expected = [
+        "a.rb > sums adds (2) | RuntimeError: no sum (a.rb:4)",
+        "rspec > An error occurred in an `after(:context)` hook | RuntimeError: rows are left (a.rb:2)",
+    ];
+    assert_failures(&with_test("/usr/bin/rspec --order random a.rb", &[("a.rb", spec)]), &expected);
+}
+
+#[test]
 #[ignore = "each worker of trial takes seconds to start"]
 fn trial_reports_each_test_also_from_its_workers() {
     if !require("/usr/bin/trial3") {

@@ -20,3 +20,4 @@ pub mod shrunk;
 pub mod spec;
 pub mod stored;
 pub mod trial;
+pub mod withheld;

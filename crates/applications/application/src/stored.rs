@@ -244,6 +244,12 @@ pub fn is_stepped(scenario: &Scenario) -> bool {
     scenario.params.contains_key("stepping")
 }
 
+/// Whether each test of a scenario has its own verdict, as under `seedstorm test`.
+#[must_use]
+pub fn is_suite(scenario: &Scenario) -> bool {
+    scenario.params.get("suite").is_some_and(|suite| *suite == true)
+}
+
 /// Whether a file is the scenario of an application, and has `params` that settings can be added to.
 #[must_use]
 pub fn is_application(document: &Document) -> bool {

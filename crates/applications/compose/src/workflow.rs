@@ -85,11 +85,12 @@ pub(crate) fn read(
     let file = locate(directory, name);
     let Some(node) = &parse(&file, report)? else { return Ok(None) };
     let root = Field { node, key: String::new(), report };
-    let job = choose(&root.entries_of("jobs"), name, wanted)?;
+    let (job_name, job) = choose(&root.entries_of("jobs"), name, wanted)?;
+    let title = node.get("name").and_then(Node::text).unwrap_or(name);
     if let Some(other) = job.get("uses") {
         other.fail("this job calls another workflow; name that file and one of its jobs instead");
     }
-    let mut contexts = Contexts::new(&root, &job, request.named, request.environment);
+    let mut contexts = Contexts::new(&root, &job, [title, &job_name], request);
     let container = job.get("container").filter(|it| image_of(&contexts.resolve_quietly(it)).is_some());
     let mut sections: Vec<Field> =
         [Some(&root), Some(&job), container.as_ref()].iter().filter_map(|parent| (*parent)?.get("env")).collect();
@@ -104,7 +105,7 @@ pub(crate) fn read(
         None => step::note_unused_variables(&job, &|name| request.named.contains_key(name)),
     }
     contexts.read_variables(&sections, report);
-    contexts.variables.entry("CI".to_owned()).or_insert_with(|| "true".to_owned());
+    contexts.add_default_variables();
     if let Some(container) = &container {
         let message = "the command uses the programs of this machine instead, and reaches services by their names";
         report.warn(container.error(message));
@@ -119,7 +120,7 @@ pub(crate) fn read(
 }
 
 /// The job need not be named if it is the only one, or the only one with services.
-fn choose<'a>(jobs: &[(&str, Field<'a>)], file: &str, wanted: &str) -> Result<Field<'a>, String> {
+fn choose<'a>(jobs: &[(&str, Field<'a>)], file: &str, wanted: &str) -> Result<(String, Field<'a>), String> {
     let is_meant = |name: &str, job: &Field| match wanted {
         "" => jobs.len() == 1 || job.get("services").is_some(),
         _ => name == wanted,
@@ -127,7 +128,7 @@ fn choose<'a>(jobs: &[(&str, Field<'a>)], file: &str, wanted: &str) -> Result<Fi
     let mut meant = jobs.iter().filter(|(name, job)| is_meant(name, job));
     let names: Vec<&str> = jobs.iter().map(|(name, _)| *name).collect();
     match (meant.next(), meant.next()) {
-        (Some((_, job)), None) => Ok(job.clone()),
+        (Some((name, job)), None) => Ok(((*name).to_owned(), job.clone())),
         _ if wanted.is_empty() => Err(format!("expected {file}:JOB, with one of these jobs: {}", names.join(", "))),
         _ => Err(unknown_name(&format!("{file} has no job {wanted:?}"), wanted, names.iter().copied())),
     }

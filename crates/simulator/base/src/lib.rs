@@ -1,6 +1,7 @@
 //! Values that every layer shares: identities, time, seeds and draws, distributions, JSON.
 
 pub mod atomic_file;
+pub mod credentials;
 pub mod ddmin;
 pub mod digits;
 pub mod distribution;
@@ -9,6 +10,7 @@ pub mod intern;
 pub mod json;
 pub mod own_output;
 pub mod rng;
+pub mod secret_names;
 pub mod suggest;
 pub mod survival;
 pub mod time;

@@ -51,9 +51,9 @@ impl Evidence {
         self
     }
 
-    /// The values that are meant for readers. The others only serve to compare failures.
+    /// The values that are meant for readers. The others are JSON, and their names begin with `seedstorm.`.
     pub fn details(&self) -> impl Iterator<Item = &(String, String)> {
-        self.values.iter().filter(|(name, _)| name != CAUSE)
+        self.values.iter().filter(|(name, _)| !name.starts_with("seedstorm."))
     }
 
     /// The value with this name.

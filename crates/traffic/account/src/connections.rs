@@ -12,6 +12,7 @@ use seedstorm_base::time::{Span, Time};
 use seedstorm_model::process::capture::{Packet, PacketContent};
 use seedstorm_wire::{self as wire, CallTracker, Message, Protocol, Routes, Side, Undecoded};
 
+use crate::credentials::Credentials;
 use crate::entry::{Ending, Entry, Exchange, Kind, Purpose, Response};
 use crate::text::{LONGEST, clipped, decompressed, dump, is_text};
 use crate::timeline::{EntryId, Timeline};
@@ -24,6 +25,13 @@ const HALF_CLOSE: Span = Span::us(100);
 
 /// Binary protocols have their length, flags and sequence number within this many bytes.
 const HEADER: usize = 8;
+
+/// What all connections have shown so far.
+#[derive(Default)]
+pub(crate) struct Known {
+    routes: Routes,
+    pub(crate) credentials: Credentials,
+}
 
 /// One direction of a connection.
 struct Direction {
@@ -140,10 +148,13 @@ impl Connection {
         &mut self,
         (at, side): (Time, Side),
         (number, bytes): (u32, &[u8]),
-        routes: &mut Routes,
+        known: &mut Known,
         timeline: &mut Timeline,
     ) {
         let messages = self.decoder.push(side, bytes);
+        if self.decoder.protocol() == Some(Protocol::Http1) {
+            known.credentials.learn_from_head(bytes);
+        }
         // A short text may be too little to rule out the known protocols.
         let is_short_text = self.decoder.protocol().is_none() && is_text(bytes);
         let has_data = !self.omits_data && self.decoder.undecoded().map_or(is_short_text, |why| why != Undecoded::Tls);
@@ -163,7 +174,7 @@ impl Connection {
             timeline.remove(id);
         }
         for message in messages {
-            self.add(at, number, message, routes, timeline);
+            self.add(at, number, message, known, timeline);
         }
         let Some(entry) = self.summary.and_then(|id| timeline.get(id)) else { return };
         let Some(exchange) = &mut entry.exchange else { return };
@@ -188,7 +199,7 @@ impl Connection {
         &mut self,
         at: Time,
         request: &wire::Request,
-        routes: &mut Routes,
+        known: &mut Known,
         timeline: &mut Timeline,
     ) -> Option<EntryId> {
         let is_new = !self.open.contains_key(&request.id);
@@ -203,10 +214,11 @@ impl Connection {
         }
         let id = self.open[&request.id];
         if let Some(Entry { text, exchange: Some(exchange), .. }) = timeline.get(id) {
-            *text = clipped(request.to_string(), LONGEST);
+            *text = clipped(known.credentials.hide_in_request(request.clone(), protocol).to_string(), LONGEST);
             (exchange.purpose, exchange.arrived) = (Purpose::of(&request.operations), None);
             if let Some(protocol) = protocol.filter(|_| is_new || request.is_complete) {
-                let (call, meaning) = (self.tracker.request(request, protocol, routes), &mut exchange.meaning);
+                let (call, meaning) =
+                    (self.tracker.request(request, protocol, &mut known.routes), &mut exchange.meaning);
                 (meaning.shape, meaning.kind) = (content_hash(&*call.shape), Some(call.kind));
                 meaning.resource = resource_of(request, &call).map(content_hash);
             }
@@ -215,16 +227,19 @@ impl Connection {
     }
 
     /// Adds a message that ends in the segment with this number.
-    fn add(&mut self, at: Time, number: u32, message: Message, routes: &mut Routes, timeline: &mut Timeline) {
+    fn add(&mut self, at: Time, number: u32, message: Message, known: &mut Known, timeline: &mut Timeline) {
         let (side, id) = match message {
             Message::Request(request) => {
-                let Some(id) = self.add_request(at, &request, routes, timeline) else { return };
+                let Some(id) = self.add_request(at, &request, known, timeline) else { return };
                 (Side::Client, id)
             }
             Message::Response(ref response @ wire::Response { request: Some(request), is_complete, .. }) => {
                 let Some(&id) = self.open.get(&request) else { return };
                 if let Some(exchange) = exchange_of(timeline, id) {
-                    let text = clipped(decompressed(response).to_string(), LONGEST);
+                    let text = clipped(
+                        known.credentials.hide_in_response(decompressed(response).into_owned()).to_string(),
+                        LONGEST,
+                    );
                     let is_error = response.is_error();
                     if let Some(reply) = is_complete.then(|| self.tracker.reply(response)).flatten() {
                         (exchange.meaning.answer, exchange.meaning.is_empty) = (reply.answer, reply.is_empty);
@@ -250,18 +265,12 @@ impl Connection {
         under_way.push_back((number, id));
     }
 
-    fn send(
-        &mut self,
-        (at, side): (Time, Side),
-        content: &PacketContent,
-        routes: &mut Routes,
-        timeline: &mut Timeline,
-    ) {
+    fn send(&mut self, (at, side): (Time, Side), content: &PacketContent, known: &mut Known, timeline: &mut Timeline) {
         let direction = &mut self.directions[side as usize];
         match *content {
             PacketContent::Data(number, ref bytes) if number == direction.sent => {
                 direction.sent += 1;
-                self.send_data((at, side), (number, bytes), routes, timeline);
+                self.send_data((at, side), (number, bytes), known, timeline);
                 // The client has not read the end of the connection yet, and can get no answer.
                 if (side, self.ending) == (Side::Client, Some(Ending::ClosedByServer)) {
                     self.end(at, Ending::ClosedByServer, timeline);
@@ -273,7 +282,7 @@ impl Connection {
                     return self.end(at, Ending::ClosedByClient, timeline);
                 }
                 if let Some(message) = self.decoder.close() {
-                    self.add(at, number, message, routes, timeline);
+                    self.add(at, number, message, known, timeline);
                 }
             }
             PacketContent::Reset if side == Side::Client => {
@@ -353,7 +362,7 @@ impl Connection {
 pub(crate) struct Connections {
     all: BTreeMap<u64, Connection>,
     ended: VecDeque<u64>,
-    routes: Routes,
+    pub(crate) known: Known,
     /// Whether the bytes of other protocols are only counted.
     pub(crate) omits_data: bool,
     /// The processes at the ends of the connections within a machine that are about to open.
@@ -380,7 +389,7 @@ impl Connections {
                 let Some(connection) = self.all.get_mut(&packet.connection) else { return };
                 let had_ended = connection.ending.is_some();
                 if is_sent {
-                    connection.send((at, side), content, &mut self.routes, timeline);
+                    connection.send((at, side), content, &mut self.known, timeline);
                 } else {
                     connection.receive((at, side), content, timeline);
                 }

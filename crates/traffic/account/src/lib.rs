@@ -8,6 +8,7 @@ mod alignment;
 mod blame;
 mod comparison;
 mod connections;
+mod credentials;
 pub mod difference;
 mod entry;
 mod faults;

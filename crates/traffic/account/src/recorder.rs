@@ -325,7 +325,13 @@ impl Recorder {
             }
             entry.until = entry.until.or(fault.lasts.map(|lasts| entry.at + lasts));
         }
-        Account { tests: self.tests.finish(), ..self.timeline.finish() }
+        let mut account = Account { tests: self.tests.finish(), ..self.timeline.finish() };
+        for entry in &mut account.entries {
+            for text in entry.details.iter_mut().chain([&mut entry.text, &mut entry.outcome]) {
+                *text = self.connections.known.credentials.hide(text);
+            }
+        }
+        account
     }
 }
 

@@ -22,7 +22,7 @@ use crate::reference::{Reference, is_sql};
 use crate::results::{AttemptEnd, AttemptResult, CallResults, Injection, PointResult, Unjudged};
 use crate::write_routes::write_routes;
 use order::Pass;
-pub use scripts::Plan;
+pub use scripts::{Hold, Plan};
 use scripts::{Race, later_reads};
 
 /// At one in this many points, all later tests run in the last pass if the application hides the fault.

@@ -9,7 +9,7 @@ use seedstorm_base::time::Span;
 
 use crate::record::Played;
 use crate::results::Unjudged;
-use crate::rows::{State, are_same};
+use crate::rows::{State, are_same, hashed};
 use crate::script::{Cell, Control, Expected, Order, Place, Reading, Request, Script, Send};
 
 /// How much later a request is sent in order to find the values that depend on the time.
@@ -117,7 +117,7 @@ impl Script {
         let [of_first, of_second] = [first, second].map(|alone| self.changed_rows(before, alone));
         let names = |alone: &Played, rows: &BTreeSet<(Arc<str>, String)>| {
             let mut words = alone.state.requests.split(|char: char| !char.is_alphanumeric() && !"-_".contains(char));
-            words.any(|word| rows.iter().any(|(_, key)| key == word))
+            words.any(|word| rows.iter().any(|(_, key)| key == word || *key == hashed(word)))
         };
         !of_first.is_disjoint(&of_second) || names(first, &of_second) || names(second, &of_first)
     }

@@ -8,7 +8,7 @@ use seedstorm_wire::{Answer, Form, WriteKind};
 use serde::{Deserialize, Serialize};
 
 use crate::results::{Injection, Rule};
-use crate::script::{Request, Script};
+use crate::script::{Order, Request, Script, Send};
 use crate::success::Said;
 
 /// How long the application gets to recover from a fault.
@@ -220,6 +220,23 @@ impl Experiment {
         Self { procedure: Procedure::Script(Box::new(script)), ..self.clone() }
     }
 
+    /// If it lets two requests race: the same with the second request after the first. It needs no fault.
+    #[must_use]
+    pub fn in_turn(&self) -> Option<Self> {
+        let script = match &self.procedure {
+            Procedure::SendTwice => Script { sends: vec![Send::default(); 2], ..Script::default() },
+            Procedure::Script(script) if script.order == Order::Overtaking => Script::clone(script),
+            _ => return None,
+        };
+        Some(Self { rule: None, ..self.with_script(Script { order: Order::InTurn, ..script }) })
+    }
+
+    /// The requests that it has besides that of its step.
+    pub(crate) fn other_requests(&mut self) -> impl Iterator<Item = &mut Request> {
+        let script = if let Procedure::Script(script) = &mut self.procedure { Some(script) } else { None };
+        self.followed_by.iter_mut().chain(script.into_iter().flat_map(|script| script.other_requests()))
+    }
+
     /// Whether the command may run again without a suspicion.
     pub(crate) fn may_rerun(&self) -> bool {
         self.usual.may_rerun && !self.is_brief()
@@ -227,6 +244,12 @@ impl Experiment {
 }
 
 impl Usual {
+    /// Whether `request_race` applies to the step: it inserts into more than logs, and deletes nothing.
+    pub(crate) fn adds_rows(&self) -> bool {
+        let has = |kind| self.writes.iter().any(|it| it.kind == kind && !self.logs.contains(&it.statement));
+        has(WriteKind::Insert) && !has(WriteKind::Delete)
+    }
+
     pub(crate) fn said(&self) -> Said {
         Said { answer: self.answer, outline: self.outline, form: self.form.clone() }
     }

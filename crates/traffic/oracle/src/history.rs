@@ -286,6 +286,15 @@ mod tests {
     }
 
     #[test]
+    fn the_next_walk_goes_on_behind_tests_that_reach_no_new_route() {
+        let (mut history, first) = (History::default(), "test a; POST /a -> 201; api>db UPDATE a; pass a");
+        add(&mut history, first, 0, None);
+        assert!(history.needless_tests().is_empty());
+        history.add_tests(&reference(&format!("{first}; test b; GET /a -> 200; pass b")));
+        assert_eq!(history.needless_tests(), ["b"]);
+    }
+
+    #[test]
     fn a_route_has_changed_if_a_call_is_new_or_has_moved_or_is_gone() {
         let mut history = History::default();
         add(&mut history, SUITE, 99, None);

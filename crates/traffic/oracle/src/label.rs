@@ -35,11 +35,21 @@ pub enum Label {
     LastFault,
     /// The errors that the caller of a broken call has logged.
     Logged,
-    /// Two columns of statements, whose lines are already laid out.
+    /// The statements of a race, whose lines are already laid out.
     Columns,
+    /// The wrong value that a race has left.
+    Result,
+    /// What its serial orders leave.
+    Allowed,
+    /// The answers and the INSERTs of two equal requests at once.
+    Together,
+    /// The same if one follows the other.
+    InTurn,
+    /// How a race can be fixed.
+    Remedy,
 }
 
-const NAMES: [(Label, &str); 15] = [
+const NAMES: [(Label, &str); 20] = [
     (Label::Fault, "fault"),
     (Label::Replay, "replay it"),
     (Label::Intended, "intended?"),
@@ -55,6 +65,11 @@ const NAMES: [(Label, &str); 15] = [
     (Label::LastFault, "last fault"),
     (Label::Logged, "logged"),
     (Label::Columns, "in order"),
+    (Label::Result, "result"),
+    (Label::Allowed, "allowed"),
+    (Label::Together, "together"),
+    (Label::InTurn, "in turn"),
+    (Label::Remedy, "to fix"),
 ];
 
 impl Label {

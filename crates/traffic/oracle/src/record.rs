@@ -13,6 +13,7 @@ use seedstorm_wire::{
 use crate::experiment::{Course, InTest};
 use crate::rows::State;
 use crate::script::Request;
+use crate::senders::Senders;
 use crate::success::Said;
 
 /// How long services must be quiet for a step to have settled.
@@ -40,6 +41,8 @@ impl ServiceNames {
 #[derive(Clone, Debug)]
 pub(crate) struct StepCall {
     pub(crate) seen: SeenCall,
+    /// More of its statements than its shape has. The reference run does not keep that.
+    pub(crate) long_shape: Option<Arc<str>>,
     pub(crate) answer: Answer,
     pub(crate) is_empty: bool,
     pub(crate) has_committed: bool,
@@ -176,8 +179,6 @@ pub struct Played {
     pub(crate) has_idempotency_key: bool,
     /// Each table that was changed, and whether old rows got new values.
     pub(crate) written: BTreeMap<String, bool>,
-    /// For each call, the position of the request for which it seems to have been made.
-    pub(crate) senders: BTreeMap<CallId, usize>,
     pub(crate) state: State,
 }
 
@@ -200,6 +201,7 @@ pub struct Record {
     /// Whether a step has had less time to settle, because a test had a WebSocket or a long poll.
     pub(crate) has_hurried: bool,
     pub(crate) strikes: Strikes,
+    pub(crate) senders: Senders,
     /// The services that the experiment has restarted.
     pub(crate) restarted: Vec<NodeId>,
 
@@ -229,12 +231,13 @@ pub(crate) fn is_part_of(test: &str, parent: &str) -> bool {
 impl Activity {
     pub(crate) fn add(&mut self, ended: Time, seen: SeenCall, reply: Reply, is_background: bool) {
         let Reply { answer, is_empty, writes, may_have_written, is_in_transaction, tables, error, created, .. } = reply;
-        let Reply { is_opaque, idempotency_key, .. } = reply;
+        let Reply { is_opaque, idempotency_key, long_shape, .. } = reply;
         let has_committed = !writes.is_empty();
         self.add_writes(seen.caller, writes, is_background);
         if self.calls.len() < MOST_CALLS {
             self.calls.push(StepCall {
                 seen,
+                long_shape,
                 answer,
                 is_empty,
                 has_committed,

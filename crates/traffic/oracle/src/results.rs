@@ -5,6 +5,7 @@ mod judgement;
 
 use serde::{Deserialize, Serialize};
 
+use crate::view::RaceView;
 pub use gap::{Gap, some_of};
 pub use judgement::{Unjudged, WriteRoute};
 
@@ -274,6 +275,9 @@ pub struct CallFinding {
     /// For `lost_update`: what the two requests have damaged.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub race: Option<Race>,
+    /// For a race: what reports show of it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub view: Option<RaceView>,
     /// The other rules under whose names the same run may have been accepted before.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub formerly: Vec<Rule>,
@@ -291,6 +295,9 @@ pub struct Race {
     /// The other tables that differ from an order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub other_tables: Vec<String>,
+    /// Whether a GET of the tests shows the damage.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_visible: bool,
 }
 
 /// The results of an enumeration, or of one shard of it.
@@ -340,7 +347,20 @@ impl PointResult {
 }
 
 impl CallFinding {
-    /// Its stable name, as `accept` lists it.
+    /// The narrowest name that accepts it.
+    #[must_use]
+    pub fn entry(&self) -> String {
+        let other = self.race.as_ref().map(|race| format!(" with {}", race.other_route)).unwrap_or_default();
+        format!("{} {}{other}", self.rule.name(), self.route)
+    }
+
+    /// Of findings with the same cause, the one with the lowest is the best example.
+    #[must_use]
+    pub fn precedence(&self) -> (bool, u32) {
+        (!self.is_lasting && !self.race.as_ref().is_some_and(|race| race.is_visible), self.rank)
+    }
+
+    /// Its stable name, which `accept` may list.
     #[must_use]
     pub fn name(&self) -> String {
         format!("{} {}", self.rule.name(), self.race.as_ref().map_or(&self.route, |race| &race.table))
@@ -391,8 +411,7 @@ impl CallResults {
     /// Whether [`add_finding`](Self::add_finding) would keep this finding.
     #[must_use]
     pub fn would_keep(&self, finding: &CallFinding) -> bool {
-        let order = |it: &CallFinding| (!it.is_lasting, it.rank);
-        self.place_of(finding).ok().is_none_or(|place| order(finding) < order(&self.findings[place]))
+        self.place_of(finding).ok().is_none_or(|place| finding.precedence() < self.findings[place].precedence())
     }
 
     /// Whether it has an equal finding, confirmed or not.
@@ -438,6 +457,7 @@ mod tests {
             is_lasting: false,
             reproducer: None,
             race: None,
+            view: None,
             formerly: Vec::new(),
         }
     }
@@ -508,6 +528,7 @@ mod tests {
                 is_of_count: false,
                 other_route: other.into(),
                 other_tables: vec!["u".into()],
+                is_visible: false,
             });
             CallFinding { race, ..finding(Rule::LostUpdate, "PUT /a", "", 0) }.names().any(|it| it == name)
         };

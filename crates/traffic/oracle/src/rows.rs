@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use seedstorm_base::credentials::{self, is_credential};
 use seedstorm_base::rng::content_hash;
 use serde_json::Value;
 
@@ -31,6 +32,8 @@ pub(crate) struct Rows {
     pub(crate) count: usize,
     /// `None` if there are too many, or if they have no key.
     pub(crate) by_key: Option<BTreeMap<String, Row>>,
+    /// The column of its key that has the name of a secret, if there is one.
+    pub(crate) secret_key: Option<Arc<str>>,
 }
 
 /// What a script has read.
@@ -55,6 +58,43 @@ pub(crate) fn are_same(one: &[String], other: &[String]) -> bool {
 
 pub(crate) fn hash_of_key(key: &str) -> u32 {
     content_hash(&key) as u32
+}
+
+/// What stands for a credential. It has no digit, so that it is not taken for a generated word.
+pub(crate) fn hashed(credential: &str) -> String {
+    let hash = content_hash(&credential);
+    let letters: String =
+        (0..6).map(|place| char::from(b'a' + (hash >> (10 * place) & 1023).rem_euclid(26) as u8)).collect();
+    format!("<hidden:{letters}>")
+}
+
+/// Replaces the value of a column if it is a credential, and otherwise the credentials within it.
+fn replace_credentials(column: &str, value: &str, mut replacement: impl FnMut(&str) -> String) -> String {
+    if value != ABSENT && is_credential(column, value) {
+        replacement(value)
+    } else {
+        credentials::replace(value, replacement)
+    }
+}
+
+/// The value of a column as a cell stores it.
+pub(crate) fn with_hashes(column: &str, value: &str) -> String {
+    replace_credentials(column, value, hashed)
+}
+
+impl Rows {
+    /// The key of a row as a cell stores it.
+    pub(crate) fn stored_key(&self, key: &str) -> String {
+        self.secret_key.as_ref().map_or_else(|| key.to_owned(), |column| with_hashes(column, key))
+    }
+
+    /// Returns `None` if the rows are not known by their keys.
+    #[expect(clippy::option_option, reason = "the row may be missing too")]
+    fn get(&self, stored_key: &str) -> Option<Option<&Row>> {
+        let rows = self.by_key.as_ref()?;
+        let mut hashed = rows.iter().filter(|_| self.secret_key.is_some());
+        Some(rows.get(stored_key).or_else(|| hashed.find(|(key, _)| self.stored_key(key) == stored_key).map(|it| it.1)))
+    }
 }
 
 /// The values in a cell of new rows.
@@ -110,9 +150,29 @@ impl State {
         self.requests.split(|char: char| !char.is_alphanumeric() && char != '-').any(|word| word == value)
     }
 
+    /// A credential that the application has just generated needs no hash.
+    fn without_credentials(&self, cell: &Cell, column: &str, value: &str) -> String {
+        replace_credentials(column, value, |credential| {
+            let (hash, normalised) = (hashed(credential), self.normalised(credential, "", ""));
+            match &*normalised {
+                _ if cell.before.contains(&hash) => hash,
+                GENERATED | TIME => normalised,
+                _ if normalised.contains(GENERATED) => GENERATED.to_owned(),
+                other => hashed(other),
+            }
+        })
+    }
+
     fn value_in(&self, cell: &Cell, column: &str, value: &str) -> String {
-        let is_plain = cell.is_number && !is_reference(column) && value.parse::<f64>().is_ok();
-        if is_plain { value.to_owned() } else { self.normalised(value, column, &cell.before) }
+        let hidden = if cell.is_hashed { self.without_credentials(cell, column, value) } else { value.to_owned() };
+        let is_plain = cell.is_number && !is_reference(column) && hidden.parse::<f64>().is_ok();
+        // A reference such as `token_id` is judged by whether a request has sent it.
+        let is_new_reference = is_reference(column) && hidden != value && hidden != cell.before;
+        match () {
+            () if is_new_reference && !self.has_sent(value) => GENERATED.to_owned(),
+            () if is_plain || is_new_reference => hidden,
+            () => self.normalised(&hidden, column, &cell.before),
+        }
     }
 
     /// What the new rows of a table have in a column, in sorted order.
@@ -148,8 +208,8 @@ impl State {
         Some(match &cell.place {
             Place::Calls => self.calls.get(&cell.table).unwrap_or(&0).to_string(),
             Place::Count => rows()?.count.to_string(),
-            Place::Row(key) => if rows()?.by_key.as_ref()?.contains_key(key) { PRESENT } else { ABSENT }.to_owned(),
-            Place::Column(key, column) => match rows()?.by_key.as_ref()?.get(key).and_then(|row| row.get(column)) {
+            Place::Row(key) => if rows()?.get(key)?.is_some() { PRESENT } else { ABSENT }.to_owned(),
+            Place::Column(key, column) => match rows()?.get(key)?.and_then(|row| row.get(column)) {
                 Some(value) => self.value_in(cell, column, value),
                 None => ABSENT.to_owned(),
             },
@@ -170,7 +230,8 @@ impl State {
         if let Some(value) = body.and_then(|text| serde_json::from_str(text).ok().or_else(|| plain(text))) {
             self.add_member(route, "body", &value, &mut row);
         }
-        self.tables.insert(route.into(), Rows { count: 1, by_key: Some([(String::new(), row)].into()) });
+        self.tables
+            .insert(route.into(), Rows { count: 1, by_key: Some([(String::new(), row)].into()), secret_key: None });
     }
 
     pub(crate) fn status_of(&self, route: &str) -> Option<&str> {
@@ -187,7 +248,7 @@ impl State {
                 for (key, item) in items.iter().filter_map(|item| Some((item.get("id")?.to_string(), item))) {
                     self.add_member(&format!("{table}[{key}]"), "item", item, by_key.entry(key.clone()).or_default());
                 }
-                self.tables.insert(table.into(), Rows { count: items.len(), by_key: Some(by_key) });
+                self.tables.insert(table.into(), Rows { count: items.len(), by_key: Some(by_key), secret_key: None });
             }
             Value::Null => _ = row.insert(path.into(), NULL.to_owned()),
             Value::String(text) => _ = row.insert(path.into(), text.clone()),
@@ -223,12 +284,30 @@ mod tests {
     }
 
     #[test]
+    fn credentials_are_compared_by_their_hashes() {
+        let state = State { requests: r#"{"password": "sent4711"}"#.into(), ..State::default() };
+        let [old, sent] = ["old0815", "sent4711"].map(hashed);
+        for (column, before, value, expected) in [
+            ("password", "old0815", "old0815", old.clone()),
+            ("password", "old0815", "sent4711", sent.clone()),
+            ("password", "old0815", "$2a$10$N9qo8uLOickgx", GENERATED.to_owned()),
+            ("token_id", "old0815", "sent4711", sent),
+            ("tokens", "50", "47", "47".to_owned()),
+            ("data", r#"{"token":"old0815"}"#, r#"{"token":"old0815","n":1}"#, format!(r#"{{"token":"{old}","n":1}}"#)),
+        ] {
+            let before = with_hashes(column, before);
+            let cell = Cell { table: "t".into(), place: Place::Count, before, is_number: true, is_hashed: true };
+            assert_eq!(state.value_in(&cell, column, value), expected);
+        }
+    }
+
+    #[test]
     fn the_lists_of_an_answer_are_tables() {
         let mut state = State::default();
         state.add_answer("GET /a", "200".into(), Some(r#"{"total": 2, "items": [{"id": 4, "on": true}, "other"]}"#));
         state.add_answer("GET /count", "200".into(), Some("17"));
         let value = |table: &str, place| {
-            let cell = Cell { table: table.into(), place, before: String::new(), is_number: false };
+            let cell = Cell { table: table.into(), place, before: String::new(), is_number: false, is_hashed: true };
             state.value_of(&cell, &Expected::default())
         };
         assert_eq!(value("GET /count", Place::Column(String::new(), "body".into())).unwrap(), "17");

@@ -9,6 +9,7 @@ mod no_recovery;
 mod partial_write;
 mod race_error;
 mod race_loses_write;
+mod remedy;
 mod repeated_post;
 mod request_race;
 mod service_exit;
@@ -17,6 +18,7 @@ mod wrong_status;
 
 use std::sync::Arc;
 
+use seedstorm_base::credentials;
 use seedstorm_model::failure::FailureCause;
 use seedstorm_model::property::{Evidence, Violation};
 
@@ -26,6 +28,7 @@ use crate::label::Label;
 use crate::results::{CallFinding, Injection, Rule};
 use crate::rows::{ABSENT, NULL, items};
 use crate::script::{Cell, Order, Place};
+use crate::shorten;
 
 pub use no_recovery::is_suspect;
 pub use stuck_retry::is_worth_retrying;
@@ -34,6 +37,8 @@ pub use stuck_retry::is_worth_retrying;
 const MOST_STATEMENTS: usize = 3;
 /// How many values of new rows it shows.
 const MOST_VALUES: usize = 6;
+/// How many characters of a value it shows.
+const LONGEST_VALUE: usize = 100;
 
 /// What a rule has found in one run. A violation still has to be confirmed.
 #[derive(Clone, Debug)]
@@ -93,9 +98,15 @@ fn describe_value(cell: &Cell, value: &str) -> String {
         let values = Vec::from_iter(items(value).iter().take(MOST_VALUES).map(|it| describe_value(&cell, it)));
         return if values.is_empty() { "nothing".to_owned() } else { values.join(" and ") };
     }
-    let is_plain =
-        !matches!(cell.place, Place::Column(..)) || [NULL, ABSENT].contains(&value) || value.parse::<f64>().is_ok();
-    if is_plain { value.to_owned() } else { format!("{:?}", format!("{value:.100}")) }
+    let is_word = [NULL, ABSENT, "true", "false"].contains(&value) || value.parse::<f64>().is_ok();
+    let value = format!("{value:.LONGEST_VALUE$}");
+    if is_word || !matches!(cell.place, Place::Column(..)) { value } else { format!("{value:?}") }
+}
+
+/// The same for values that are compared. Long ones keep the place at which they differ.
+fn describe_values(cell: &Cell, values: &[&str]) -> Vec<String> {
+    let most = if let Place::New(_) = cell.place { usize::MAX / 2 } else { LONGEST_VALUE };
+    shorten::values(values, most).iter().map(|value| describe_value(cell, value)).collect()
 }
 
 impl Objection {
@@ -115,6 +126,7 @@ impl Objection {
             is_lasting: false,
             reproducer: None,
             race: None,
+            view: None,
             formerly: Vec::new(),
         };
         Self { finding, test: None }
@@ -136,8 +148,9 @@ impl Objection {
     /// The evidence of a run that fails because of it.
     #[must_use]
     pub fn evidence(&self) -> Evidence {
-        let CallFinding { route, summary, details, .. } = &self.finding;
-        Evidence { values: details.clone(), ..Evidence::new(&format!("in {route}, {summary}")) }
+        let CallFinding { route, summary, details, view, .. } = &self.finding;
+        let evidence = Evidence { values: details.clone(), ..Evidence::new(&format!("in {route}, {summary}")) };
+        view.iter().fold(evidence, |evidence, view| view.add_to(evidence))
     }
 
     fn variant(mut self, variant: String) -> Self {
@@ -145,8 +158,9 @@ impl Objection {
         self
     }
 
-    fn line(mut self, label: &str, text: String) -> Self {
-        self.finding.details.push((label.to_owned(), text));
+    /// The message of a test or the log of a service may quote a request.
+    fn line(mut self, label: &str, text: impl AsRef<str>) -> Self {
+        self.finding.details.push((label.to_owned(), credentials::hide(text.as_ref())));
         self
     }
 

@@ -60,7 +60,7 @@ pub enum Order {
     Retrying,
 }
 
-/// An HTTP/1 request of a test, without its credentials.
+/// An HTTP/1 request of a test, without the headers that identify its client.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Request {
@@ -72,6 +72,9 @@ pub struct Request {
     pub headers: Vec<String>,
     /// Its body.
     pub body: String,
+    /// Which request of the tests to its route it comes from, counted from 1.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recorded: Option<u32>,
 }
 
 /// What is read after the requests of a script.
@@ -154,6 +157,9 @@ pub struct Cell {
     /// Whether a number in it is no time, however large it is.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_number: bool,
+    /// Whether hashes stand for the credentials in its values.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_hashed: bool,
 }
 
 /// A value of a table. Rows are named by their keys.
@@ -209,7 +215,7 @@ impl Request {
         let (line, mut headers) = (lines.next()?, Vec::from_iter(lines));
         headers.retain(|line| !is_credential(line) && header_name(line) != "content-length");
         let is_chunked = headers.iter().any(|line| header_name(line) == "transfer-encoding");
-        (!is_chunked).then(|| Self { route: route.clone(), line, headers, body: body.to_owned() })
+        (!is_chunked).then(|| Self { route: route.clone(), line, headers, body: body.to_owned(), recorded: None })
     }
 
     /// Its bytes, with the credentials of another request.

@@ -105,6 +105,26 @@ impl<'a> Race<'a> {
         matches!(place, Place::Column(_, column) if harmless::is_flag(column, [before, &self.values[index]]))
     }
 
+    /// Whether each request changes an amount by a step of its own, so that both orders give the sum of the steps.
+    pub(crate) fn adds_up(&self, index: usize) -> bool {
+        let number = |value: &str| if value == NULL { Some(0.0) } else { value.parse::<f64>().ok() };
+        let step = |it: &Control| Some(number(&it.values[index])? - number(&self.expected.cells[index].before)?);
+        let sum: Option<f64> = self.expected.alone.iter().map(step).sum();
+        let is_sum = |order: &Control| step(order).zip(sum).is_some_and(|(both, sum)| (both - sum).abs() < 1e-6);
+        self.is_amount(index) && self.expected.allowed.iter().all(is_sum)
+    }
+
+    /// The cells that show a difference. For each order, one of the first two has a value that this does not give.
+    pub(crate) fn telling_cells(&self, Difference { cell, .. }: Difference) -> Vec<usize> {
+        let serious = |order: &'a Control| self.differences(order).filter(move |&it| self.excuse(it, order).is_none());
+        let explaining = self.expected.allowed.iter().filter(|order| self.differences(order).all(|it| it != cell));
+        let mut cells = vec![cell];
+        cells.extend(explaining.filter_map(|order| self.clearest(serious(order))));
+        let others: BTreeSet<usize> = self.expected.allowed.iter().flat_map(serious).collect();
+        let others = Vec::from_iter(others.into_iter().filter(|it| !cells.contains(it)));
+        [cells, others].concat()
+    }
+
     /// Whether a POST is made more often than both requests make it when each is alone.
     fn is_retried(&self, index: usize) -> bool {
         let alone: usize = self.expected.alone.iter().map(|once| count(&once.values[index])).sum();

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use seedstorm_base::credentials;
 use seedstorm_model::fault::request::RequestFault;
 use seedstorm_wire::{CallKind, Pattern};
 
@@ -137,25 +138,23 @@ fn find(reference: &Reference, stored: &Experiment, fault: &RequestFault) -> Res
     };
     let (step, usual) = (&record.steps[index], reference.usual(index));
     let mut experiment = Experiment { nth: step.nth, test: step.in_test.clone(), usual, ..stored.clone() };
-    experiment.followed_by.iter_mut().for_each(|request| renew(reference, index, request));
-    if let Procedure::Script(script) = &mut experiment.procedure {
-        script.other_requests().for_each(|request| renew(reference, index, request));
-    }
+    experiment.other_requests().for_each(|request| renew(reference, index, request));
     Ok((experiment, fault))
 }
 
 /// Replaces a stored request with the nearest one to its route, because the tests may use other identifiers now.
 fn renew(reference: &Reference, index: usize, stored: &mut Request) {
+    let has_same_body = |text: &Request| text.body == stored.body || credentials::hide(&text.body) == stored.body;
     // The test may expect the other request of a pair to be refused.
-    let is_usable = |step: &Step| step.has_succeeded() || step.text.as_ref().is_some_and(|it| it.body == stored.body);
+    let is_usable = |step: &Step| step.has_succeeded() || step.text.as_deref().is_some_and(has_same_body);
     let steps = reference.record.steps.iter().enumerate().filter(|(other, step)| *other != index && is_usable(step));
     let texts =
         steps.filter_map(|(other, step)| Some((other, step.text.as_deref().filter(|it| it.route == stored.route)?)));
-    let nearest = texts.min_by_key(|(other, text)| (text.body != stored.body, *other < index, other.abs_diff(index)));
+    let nearest = texts.min_by_key(|(other, text)| (!has_same_body(text), *other < index, other.abs_diff(index)));
     if let Some((_, text)) = nearest {
         let own = reference.record.steps[index].text.as_deref();
         // Two requests that have concerned different records must go on doing so.
-        let moved = own.filter(|_| text.line != stored.line).and_then(|own| text.moved_to(own));
+        let moved = own.filter(|_| text.path() != stored.path()).and_then(|own| text.moved_to(own));
         let renewed = moved.unwrap_or_else(|| text.clone());
         *stored = own.into_iter().fold(renewed, Request::with_preconditions_of);
     }

@@ -152,8 +152,11 @@ impl Tables {
         let key = key_of(table);
         let uses = self.uses.get(&key);
         let is_shared = uses.is_some_and(|it| it.inserting_routes.len() >= ROUTES_OF_LOG);
-        let notes_removal = steps.iter().all(|step| step.is_delete()) && !uses.is_some_and(|it| it.is_shown);
-        (is_shared || notes_removal || harmless::is_log(&table.name)) && !steps.iter().any(|it| checks_first(it, &key))
+        let is_removal = steps.iter().all(|step| step.is_delete());
+        let notes_removal = is_removal && !uses.is_some_and(|it| it.is_shown);
+        let is_checked = steps.iter().any(|step| checks_first(step, &key));
+        // Flagr reads the previous snapshot of a flag before it adds one.
+        is_shared && is_removal || (is_shared || notes_removal || harmless::is_log(&table.name)) && !is_checked
     }
 
     fn compared(&self, steps: &[&Step], table: &Table) -> ComparedTable {
@@ -228,6 +231,16 @@ mod tests {
         assert_eq!(compared("POST /a -> 201; api>db SELECT FROM events; api>db INSERT INTO events"), ["events"]);
         assert_eq!(compared("DELETE /a -> 200; api>db INSERT INTO bin"), ["bin unread log"]);
         assert_eq!(compared("POST /a -> 200; api>db SELECT FROM a; api>db SELECT charge [opaque]"), ["a", "charge"]);
+    }
+
+    #[test]
+    fn a_removal_may_read_the_log_that_many_routes_share() {
+        let is_log = |method: &str, routes: usize| {
+            let request = |n| format!("{method} /a{n} -> 200; api>db SELECT FROM copies; api>db INSERT INTO copies;");
+            let reference = reference(&String::from_iter((0..routes).map(request)));
+            !reference.usual(0).logs.is_empty()
+        };
+        assert_eq!([is_log("DELETE", 5), is_log("DELETE", 4), is_log("POST", 5)], [true, false, false]);
     }
 
     #[test]

@@ -179,7 +179,7 @@ pub(crate) fn played(text: &str) -> Played {
         Some((words.next()?.trim_start_matches('_').to_owned(), words.filter_map(cell).collect()))
     };
     let by_key: BTreeMap<String, Row> = rows.split(',').filter_map(row).collect();
-    let tables = [("t".into(), Rows { count: by_key.len(), by_key: Some(by_key) })].into();
+    let tables = [("t".into(), Rows { count: by_key.len(), by_key: Some(by_key), ..Rows::default() })].into();
     let said = |status: &str| {
         let answer = status.trim_end_matches('!').parse().map_or(Answer::Missing, Answer::Http);
         Said { answer, outline: Some(status.ends_with('!').into()), form: None }
@@ -193,10 +193,16 @@ pub(crate) fn played(text: &str) -> Played {
     }
 }
 
-/// As [`check`], for a script that sends the request of its step again. The controls are what it leaves without a
-/// request, with one and with two. A retry has a fourth, for one late request.
+/// As [`check`], for a [`script_case`].
 #[track_caller]
 pub(crate) fn check_script(runs: [&str; 2], controls: &[&str], with_fault: &str, expected: &str) {
+    script_case(runs, controls, with_fault).check(expected, with_fault);
+}
+
+/// A script that sends the request of its step again. The controls are what it leaves without a
+/// request, with one and with two. A retry has a fourth, for one late request.
+#[track_caller]
+pub(crate) fn script_case(runs: [&str; 2], controls: &[&str], with_fault: &str) -> Case {
     let (mut case, is_retry) = (Case::new(runs[0], runs[1]), controls.len() == 4);
     let second = Send { at: Span::secs(is_retry.into()), ..Send::default() };
     let order = if is_retry { Order::Retrying } else { Order::Overtaking };
@@ -207,8 +213,8 @@ pub(crate) fn check_script(runs: [&str; 2], controls: &[&str], with_fault: &str,
     };
     script.expected = script.controls(&mut play).unwrap().ok().map(|it| it.expected);
     case.experiment = case.experiment.with_script(script);
-    case.record.played = case.record.played.map(|it| Played { senders: it.senders, ..played(with_fault) });
-    case.check(expected, with_fault);
+    case.record.played = Some(played(with_fault));
+    case
 }
 
 fn describe(Objection { finding, test }: &Objection) -> Vec<String> {

@@ -63,6 +63,8 @@ pub struct Reply {
     pub content: Content,
     /// The tables that its SQL statements name.
     pub tables: Vec<TableUse>,
+    /// Its SQL statements without their values, if the shape of its call has only their start.
+    pub long_shape: Option<Arc<str>>,
     /// The error of an SQL server.
     pub error: Option<SqlError>,
     /// The body, if it answers an HTTP request that only reads, and is JSON or a short text.

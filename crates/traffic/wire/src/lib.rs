@@ -34,5 +34,6 @@ pub use frame::{Side, Undecoded};
 pub use message::{Message, Operation, Outcome, Request, Response, Status, Transaction, Verb};
 pub use pattern::Pattern;
 pub use routes::Routes;
+pub use sql::{ColumnValue, Source, column_values};
 pub use tracker::CallTracker;
 pub use value::Value;

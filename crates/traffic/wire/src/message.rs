@@ -108,6 +108,8 @@ pub struct Outcome {
     pub has_matched: bool,
     /// The first 128 values of the first ten rows. A Redis reply is flattened into one row.
     pub rows: Vec<Vec<Value>>,
+    /// In SQL, the names of their columns.
+    pub columns: Vec<Arc<str>>,
     /// The start of the HTTP body, of the gRPC messages, or of a notification.
     pub body: Vec<u8>,
     /// The header `Location` of an HTTP/1 response.

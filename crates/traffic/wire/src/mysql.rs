@@ -9,7 +9,7 @@ use self::values::{Type, integer};
 use crate::frame::Undecoded::{Malformed, Tls, TooLarge, Unsupported};
 use crate::frame::{Input, MAX_PENDING, MAX_STATEMENTS, Result, Side, c_string, little_endian, take};
 use crate::message::{Message, Operation, Outcome, Request, Response, Status, Transaction, Verb};
-use crate::value::{Value, lossy, prefix};
+use crate::value::{MAX_VALUES, Value, lossy, prefix};
 
 // Capabilities. MariaDB's own begin at bit 32.
 const COMPRESS: u64 = 0x20 | 1 << 26;
@@ -57,6 +57,7 @@ struct Statement {
     /// The parameters have the types of the last execution. `None` if their number is not known.
     parameters: Option<Vec<Type>>,
     columns: Vec<Type>,
+    column_names: Vec<Arc<str>>,
 }
 
 /// A request that has not been answered.
@@ -99,6 +100,7 @@ pub(crate) struct Mysql {
     pending: VecDeque<Pending>,
     next: Part,
     columns: Vec<Type>,
+    column_names: Vec<Arc<str>>,
     outcome: Outcome,
     response: Response,
     keeps_all_rows: bool,
@@ -263,7 +265,7 @@ impl Mysql {
                 let text: Arc<str> = lossy(packet).into();
                 let parameters = count_placeholders(&text).map(|count| vec![Type::default(); count]);
                 self.statements
-                    .insert(LAST_STATEMENT, Statement { text: text.clone(), parameters, columns: Vec::new() });
+                    .insert(LAST_STATEMENT, Statement { text: text.clone(), parameters, ..Statement::default() });
                 Operation::new(Verb::Prepare, text)
             }
             (STMT_EXECUTE | STMT_BULK_EXECUTE, mut known) => {
@@ -298,11 +300,11 @@ impl Mysql {
             }
             (Part::Start, _) => return self.read_start(command.ok_or(Malformed)?, packet, size),
             (Part::Definitions { left, id, parameters }, _) => {
-                self.columns.extend(Type::of_column(packet));
+                self.add_column(packet);
                 return Ok(self.expect_definitions(left - 1, id, parameters));
             }
             (Part::Columns(left), _) => {
-                self.columns.push(Type::of_column(packet).ok_or(Malformed)?);
+                self.add_column(packet).ok_or(Malformed)?;
                 self.expect_columns(left - 1);
             }
             // If a cursor is opened, the client fetches the rows with further commands.
@@ -317,6 +319,18 @@ impl Mysql {
         Ok(false)
     }
 
+    fn add_column(&mut self, definition: &[u8]) -> Option<()> {
+        self.columns.push(Type::of_column(definition)?);
+        self.column_names.push(values::column_name(definition).unwrap_or_default());
+        Some(())
+    }
+
+    /// The result has the columns that the executed statement has had before, or else none yet.
+    fn reset_columns(&mut self, are_known: bool) {
+        let known = self.executed().filter(|_| are_known).map(|it| (it.columns.clone(), it.column_names.clone()));
+        (self.columns, self.column_names) = known.unwrap_or_default();
+    }
+
     /// Reads the first packet of a result, and returns whether it ends the response.
     fn read_start(&mut self, command: u8, mut packet: &[u8], size: usize) -> Result<bool> {
         match (command, packet) {
@@ -327,7 +341,7 @@ impl Mysql {
             (CHANGE_USER, _) => {}
             (STMT_PREPARE, _) => return self.read_prepared(packet),
             (STMT_FETCH, _) => {
-                self.columns = self.executed().map(|statement| statement.columns.clone()).unwrap_or_default();
+                self.reset_columns(true);
                 self.next = Part::Rows;
                 return self.read_response(packet, size);
             }
@@ -336,8 +350,7 @@ impl Mysql {
             (QUERY | STMT_EXECUTE | STMT_BULK_EXECUTE, _) => {
                 let count = integer(&mut packet)?;
                 let is_cached = self.capabilities & CACHE_METADATA != 0 && packet == [0];
-                let cached = self.executed().filter(|_| is_cached).map(|statement| statement.columns.clone());
-                self.columns = cached.unwrap_or_default();
+                self.reset_columns(is_cached);
                 if count > MAX_COLUMNS {
                     return Err(Malformed);
                 }
@@ -360,7 +373,7 @@ impl Mysql {
         let parameters = little_endian(&mut packet, 2)?;
         let has_eof = self.capabilities & DEPRECATE_EOF == 0;
         let packets = |definitions: u64| definitions + u64::from(has_eof && definitions > 0);
-        self.columns.clear();
+        self.reset_columns(false);
         Ok(self.expect_definitions(packets(parameters) + packets(columns), id, parameters as usize))
     }
 
@@ -371,12 +384,12 @@ impl Mysql {
             return false;
         }
         let (parameters, columns) = self.columns.split_at(parameters.min(self.columns.len()));
+        let (columns, column_names) = (columns.to_vec(), self.column_names[parameters.len()..].to_vec());
         let parameters = Some(vec![Type::default(); parameters.len()]);
         if self.statements.len() >= MAX_STATEMENTS {
             self.statements.pop_first();
         }
-        self.statements
-            .insert(id, Statement { text: self.pending[0].text.clone(), parameters, columns: columns.to_vec() });
+        self.statements.insert(id, Statement { text: self.pending[0].text.clone(), parameters, columns, column_names });
         if let Some(next) = self.pending.get_mut(1).filter(|next| next.statement == LAST_STATEMENT) {
             next.statement = id;
         }
@@ -394,9 +407,9 @@ impl Mysql {
         self.next = Part::Columns(left);
         if left == 0 {
             self.next = if self.capabilities & DEPRECATE_EOF == 0 { Part::EndOfColumns } else { Part::Rows };
-            let columns = self.columns.clone();
+            let columns = (self.columns.clone(), self.column_names.clone());
             if let Some(statement) = self.executed() {
-                statement.columns = columns;
+                (statement.columns, statement.column_names) = columns;
             }
         }
     }
@@ -404,6 +417,9 @@ impl Mysql {
     /// Reads the OK or EOF packet that ends a result, and returns whether it is the last result.
     fn finish_result(&mut self, mut packet: &[u8]) -> Result<bool> {
         let mut outcome = std::mem::take(&mut self.outcome);
+        if outcome.row_count > 0 {
+            outcome.columns = self.column_names.iter().take(MAX_VALUES).cloned().collect();
+        }
         let is_ok = take(&mut packet, 1)? == [OK];
         // The status follows the affected rows and the last insert id, or in an EOF packet the number of warnings.
         if is_ok || self.capabilities & DEPRECATE_EOF != 0 {

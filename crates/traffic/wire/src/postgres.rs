@@ -25,6 +25,7 @@ struct Statement {
     text: Arc<str>,
     parameter_types: Vec<u32>,
     column_types: Vec<u32>,
+    column_names: Vec<Arc<str>>,
     /// How many `Parse` messages with this name the server has yet to answer.
     pending_parses: u32,
 }
@@ -71,6 +72,7 @@ pub(crate) struct Postgres {
     /// The rows of the current statement. A simple query describes their types and formats itself.
     outcome: Outcome,
     column_types: Vec<u32>,
+    column_names: Vec<Arc<str>>,
     is_binary: Vec<bool>,
     is_copying_out: bool,
     keeps_all_rows: bool,
@@ -186,9 +188,9 @@ impl Postgres {
                 let text: Arc<str> = lossy(c_string(body)).into();
                 self.prepared = Some(text.clone());
                 // Rows of the statement that had this name may still be on their way.
-                let Statement { column_types, pending_parses, .. } = self.statements.remove(&name).unwrap_or_default();
+                let old = self.statements.remove(&name).unwrap_or_default();
                 let parameter_types = numbers(body, 4).unwrap_or_default();
-                let statement = Statement { text, parameter_types, column_types, pending_parses: pending_parses + 1 };
+                let statement = Statement { text, parameter_types, pending_parses: old.pending_parses + 1, ..old };
                 insert_bounded(&mut self.statements, name.clone(), statement);
                 self.steps.push_back(Step::Parse(name));
             }
@@ -256,6 +258,14 @@ impl Postgres {
     }
 
     fn read_row(&mut self, mut body: &[u8]) {
+        if self.outcome.row_count == 0 {
+            self.outcome.columns = match self.steps.front() {
+                Some(Step::Execute { statement, .. }) => {
+                    self.statements.get(statement).map(|it| it.column_names.clone()).unwrap_or_default()
+                }
+                _ => self.column_names.clone(),
+            };
+        }
         match self.steps.front() {
             Some(Step::Execute { statement, is_binary }) => {
                 let types = self.statements.get(statement).filter(|_| is_binary.is_some());
@@ -275,6 +285,7 @@ impl Postgres {
             (b'1', Some(Step::Parse(name))) => {
                 if let Some(statement) = self.statements.get_mut(name) {
                     statement.column_types.clear();
+                    statement.column_names.clear();
                 }
                 self.pop_step();
             }
@@ -326,9 +337,10 @@ impl Postgres {
 
     fn read_columns(&mut self, mut body: &[u8]) {
         self.column_types.clear();
+        self.column_names.clear();
         self.is_binary.clear();
         for _ in 0..big_endian(&mut body, 2).unwrap_or(0).min(MAX_VALUES as u64) {
-            c_string(&mut body);
+            self.column_names.push(lossy(&name(&mut body)).into());
             // After its name, a column has a table, a number, a type, a size, a type modifier and a format.
             let Ok(column) = take(&mut body, 18) else { break };
             self.column_types.push(u32::from_be_bytes([column[6], column[7], column[8], column[9]]));
@@ -337,6 +349,7 @@ impl Postgres {
         if let Some(Step::Describe(name)) = self.steps.front() {
             if let Some(statement) = self.statements.get_mut(name) {
                 statement.column_types.clone_from(&self.column_types);
+                statement.column_names.clone_from(&self.column_names);
             }
             self.steps.pop_front();
         }

@@ -31,6 +31,17 @@ pub(crate) fn bounded(text: &str) -> Arc<str> {
     format!("{words}{CLIPPED}{:08x}", (hash ^ hash >> 32) as u32).into()
 }
 
+/// A shape that is too long for [`bounded`]. If it has thousands of bytes, it loses its middle.
+pub(crate) fn long(text: &str) -> Option<Arc<str>> {
+    const KEPT_BYTES: usize = 4_000;
+    if text.len() <= 2 * KEPT_BYTES {
+        return (text.len() > MAX_SHAPE_BYTES).then(|| text.into());
+    }
+    let boundary = |at: usize| (at..).find(|&at| text.is_char_boundary(at)).unwrap_or(at);
+    let (start, end) = (boundary(KEPT_BYTES), boundary(text.len() - KEPT_BYTES));
+    Some(format!("{} ... {}", &text[..start], &text[end..]).into())
+}
+
 /// Whether it is a version of an API, such as `v1`, `v2.1` or `v1beta1`.
 pub(crate) fn is_version(word: &str) -> bool {
     let Some(number) = word.strip_prefix(['v', 'V']) else { return false };

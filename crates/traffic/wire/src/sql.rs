@@ -1,9 +1,11 @@
 //! Finds the statements of an SQL text, with their shapes and their effects.
 
+mod columns;
 mod normalise;
 mod tables;
 mod tokens;
 
+pub use self::columns::{ColumnValue, Source, column_values};
 pub(crate) use self::tokens::Dialect;
 use self::tokens::{Class, Token, syntax_at};
 use crate::call::{TableUse, WriteKind};

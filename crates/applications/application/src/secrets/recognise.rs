@@ -1,60 +1,8 @@
-//! Recognises secrets by the names of variables, and credentials in URLs and options.
+//! Recognises the secrets in the values of variables, such as the credentials in URLs and options.
 
 use base64::prelude::{BASE64_STANDARD_NO_PAD, Engine};
-
-/// A name is that of a secret if one of its words ends with one of these, as in `PGPASSWORD`.
-const ENDINGS: [&str; 9] = ["CREDENTIAL", "KEY", "PASS", "PASSPHRASE", "PASSWD", "PASSWORD", "PWD", "SECRET", "TOKEN"];
-/// The same for whole words.
-const WORDS: [&str; 10] = ["AUTH", "AUTHORIZATION", "COOKIE", "CREDS", "JWT", "PAT", "PEPPER", "PW", "SALT", "WEBHOOK"];
-/// Words that have such an ending by accident.
-const LOOKALIKES: [&str; 7] = ["BYPASS", "COMPASS", "HOTKEY", "MISSKEY", "MONKEY", "OLDPWD", "VALKEY"];
-/// The last words of names that only say something about a secret, as in `PASSWORD_FILE`.
-#[rustfmt::skip]
-const PLAIN_ENDS: [&str; 27] = [
-    "ADDR", "ADDRESS", "ALGORITHM", "COUNT", "DIR", "DOMAIN", "ENABLED", "ENDPOINT", "FILE", "HOST", "IMAGE", "LENGTH",
-    "METHOD", "MODE", "NAME", "PATH", "PORT", "PREFIX", "SIZE", "TAG", "TIMEOUT", "TTL", "TYPE", "URL", "USER",
-    "USERNAME", "VERSION",
-];
-/// Long words that are popular as passwords of test setups, or that occur in the output of most programs.
-#[rustfmt::skip]
-const COMMON_WORDS: [&str; 12] = [
-    "application", "assertion", "assertionerror", "connection", "development", "elasticsearch", "exception",
-    "integration", "localhost", "postgresql", "production", "traceback",
-];
-
-/// Whether a variable is evidently no secret, such as `AUTH_HOST`.
-#[must_use]
-pub fn is_plain_name(name: &str) -> bool {
-    let name = name.to_ascii_uppercase();
-    let last = name.rsplit(|char: char| !char.is_ascii_alphabetic()).next().unwrap_or_default();
-    name == "PWD" || name == "HOME" || (PLAIN_ENDS.contains(&last) && !name.ends_with("WEBHOOK_URL"))
-}
-
-/// Whether a variable has the name of a secret, such as `API_KEY`, but not `VALKEY_VERSION`.
-#[must_use]
-pub fn is_secret_name(name: &str) -> bool {
-    let is_secret = |word: &str| {
-        let singular = word.strip_suffix('S').unwrap_or(word);
-        let has_ending = ENDINGS.iter().any(|ending| word.ends_with(ending) || singular.ends_with(ending));
-        WORDS.contains(&word) || (has_ending && !LOOKALIKES.contains(&word))
-    };
-    !is_plain_name(name) && name.to_ascii_uppercase().split(|char: char| !char.is_ascii_alphabetic()).any(is_secret)
-}
-
-/// Whether a value only turns something on or off, as in `USE_AUTH=true`.
-#[must_use]
-pub fn is_flag(value: &str) -> bool {
-    ["", "0", "1", "true", "false", "yes", "no", "on", "off"].iter().any(|flag| value.eq_ignore_ascii_case(flag))
-}
-
-/// Whether a text is unlikely to occur in the output of a program by chance.
-#[must_use]
-pub fn is_distinctive(text: &str) -> bool {
-    if text.chars().all(|char| char.is_ascii_alphabetic()) || text.chars().all(|char| char.is_ascii_digit()) {
-        return text.len() >= 9 && !COMMON_WORDS.contains(&text.to_ascii_lowercase().as_str());
-    }
-    text.len() >= 6
-}
+use seedstorm_base::secret_names::is_plain_key;
+pub use seedstorm_base::secret_names::{is_distinctive, is_flag, is_plain_name, is_secret_name};
 
 /// Whether a text is a short word such as `development`, or a number such as `5432`, `1500ms` or `127.0.0.1`.
 fn is_word_or_number(text: &str) -> bool {
@@ -140,11 +88,7 @@ pub fn credentials_in(text: &str) -> Vec<&str> {
 
 /// Whether a field only names something, as `"sort_key": "created_at"` does.
 fn is_identifier_field(name: &str, value: &str) -> bool {
-    const KINDS: [&str; 9] = ["", "cache", "foreign", "partition", "primary", "range", "routing", "shard", "sort"];
-    let name = name.to_ascii_lowercase();
-    let is_plain_key =
-        name.strip_suffix("key").is_some_and(|start| KINDS.contains(&start.trim_end_matches(['_', '-'])));
-    is_plain_key && value.chars().all(|char| char.is_ascii_lowercase() || char == '_')
+    is_plain_key(name) && value.chars().all(|char| char.is_ascii_lowercase() || char == '_')
 }
 
 /// The values of the fields of JSON such as `"password": "x"`.
@@ -192,16 +136,6 @@ pub fn sensitive_parts<'a>(name: &str, value: &'a str) -> Vec<&'a str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn names_count_by_their_words() {
-        for name in ["PGPASSWORD", "api_key", "SECRET_KEY_BASE", "DB_PASS2", "apiToken", "SLACK_WEBHOOK_URL"] {
-            assert!(is_secret_name(name), "{name}");
-        }
-        for name in ["VALKEY_VERSION", "VALKEY", "KEYCLOAK_REALM", "AUTHOR", "PASSWORD_FILE", "AUTH_URL", "PWD"] {
-            assert!(!is_secret_name(name), "{name}");
-        }
-    }
 
     #[test]
     fn only_plain_values_are_harmless() {

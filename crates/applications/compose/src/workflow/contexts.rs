@@ -8,8 +8,8 @@ use seedstorm_application::secrets::has_placeholder;
 use serde_json::{Value, json};
 
 use super::expression::Evaluator;
-use super::matrix;
 use super::value::{child, is_true, property_mut, text};
+use super::{Request, matrix};
 use crate::field::Field;
 use crate::report::Report;
 use crate::tree::{Kind, Node, Style, Tag, Variables, typed};
@@ -74,9 +74,14 @@ fn describe_missing(context: &str, path: &[String]) -> String {
 }
 
 impl<'a> Contexts<'a> {
-    pub(super) fn new(root: &Field<'a>, job: &Field, named: &'a Variables, environment: &'a Variables) -> Self {
+    /// The names are those of the workflow and of the job.
+    pub(super) fn new(root: &Field<'a>, job: &Field, [title, name]: [&str; 2], request: &Request<'a>) -> Self {
+        let Request { named, environment, .. } = *request;
         let properties = json!({
-            "github": { "workspace": TREE },
+            "github": {
+                "workspace": TREE, "workflow": title, "job": name, "run_id": "1", "run_number": "1", "run_attempt": "1",
+                "server_url": "https://github.com", "api_url": "https://api.github.com",
+            },
             "job": { "status": "success" },
             "runner": { "os": "Linux", "arch": "X64", "temp": "/tmp" },
         });
@@ -128,6 +133,23 @@ impl<'a> Contexts<'a> {
                 self.variables.insert((*name).to_owned(), text_of(value).to_owned());
             }
         }
+    }
+
+    /// Adds the variables that GitHub gives to each step, such as `GITHUB_JOB` for `github.job`.
+    pub(super) fn add_default_variables(&mut self) {
+        let mut defaults = Variables::from(["CI", "GITHUB_ACTIONS"].map(|name| (name.to_owned(), "true".to_owned())));
+        // Tools that find `GITHUB_ACTIONS` append to these files.
+        for name in ["ENV", "OUTPUT", "PATH", "STEP_SUMMARY"] {
+            defaults.insert(format!("GITHUB_{name}"), "/dev/null".to_owned());
+        }
+        for context in ["github", "runner"] {
+            let properties = self.properties[context].as_object().into_iter().flatten();
+            for (name, value) in properties.filter(|(name, value)| *name != "token" && !value.is_object()) {
+                defaults.insert(format!("{context}_{name}").to_uppercase(), text(value));
+            }
+        }
+        defaults.append(&mut self.variables);
+        self.variables = defaults;
     }
 
     /// Records the host's port for an entry of `ports`, and returns the entry with that port. Where Docker would choose

@@ -1,12 +1,14 @@
 //! Finds the step of a job that runs the user's test command.
 //!
 //! The two are rarely spelt alike: a user types `pytest -x`, and the step has `uv run python -m pytest --cov`. So a
-//! step matches if it runs the same program with the same subcommand.
+//! step matches if it runs the same program with the same subcommand. Otherwise it may run that through `make test`.
 
 use std::path::Path;
 
 use super::contexts::Contexts;
 use crate::field::Field;
+use crate::paths;
+use crate::report::Report;
 use crate::tree::Node;
 
 /// Words that only start the program after them, as in `bundle exec rspec`.
@@ -16,6 +18,23 @@ const LAUNCHERS: [&str; 14] =
 const MENTIONS: [&str; 5] = ["#", "add", "echo", "install", "which"];
 /// Commands that accompany the tests in a shell line, as in `cd api && pytest | tee log`.
 const INCIDENTAL: [&str; 7] = ["cat", "cd", "echo", "exit", "grep", "tee", "true"];
+/// Programs that run the commands in a file.
+const TASK_RUNNERS: [(&str, &[&str]); 12] = [
+    ("bun", &["package.json"]),
+    ("composer", &["composer.json"]),
+    ("hatch", &["pyproject.toml", "hatch.toml"]),
+    ("just", &["justfile", "Justfile"]),
+    ("make", &["Makefile", "makefile", "GNUmakefile"]),
+    ("nox", &["noxfile.py"]),
+    ("npm", &["package.json"]),
+    ("pnpm", &["package.json"]),
+    ("rake", &["Rakefile"]),
+    ("task", &["Taskfile.yml", "Taskfile.yaml"]),
+    ("tox", &["tox.ini", "tox.toml", "pyproject.toml", "setup.cfg"]),
+    ("yarn", &["package.json"]),
+];
+/// The parts of the names of tasks and scripts that run tests.
+const TEST_TASKS: [&str; 5] = ["check", "nox", "spec", "test", "tox"];
 
 /// Splits a shell script into its commands, and these into words. `npm run test` becomes `npm test`.
 fn commands(script: &str) -> Vec<Vec<String>> {
@@ -59,6 +78,21 @@ impl<'a> Wanted<'a> {
         Some(Self { program: file_name(program), arguments, subcommand: arguments.first().filter(is_subcommand) })
     }
 
+    /// Whether a command starts a task or a script for tests, whose file names the program.
+    fn is_run_through(&self, words: &[String], directory: &Path, report: &Report) -> bool {
+        let words = without_launchers(words);
+        let Some(program) = words.first() else { return false };
+        let of_runner = TASK_RUNNERS.iter().find(|(runner, _)| *runner == file_name(program));
+        let files = of_runner.map_or_else(|| vec![program.as_str()], |(_, files)| files.to_vec());
+        let names_program = |file: &str| {
+            let path = directory.join(file);
+            let content = if path.is_file() { paths::read(&path, report).unwrap_or_default() } else { String::new() };
+            content.split(|char: char| !char.is_alphanumeric() && !"-_.".contains(char)).any(|it| it == self.program)
+        };
+        words.iter().any(|word| TEST_TASKS.iter().any(|task| word.contains(task)))
+            && files.into_iter().any(names_program)
+    }
+
     /// If a command of a step matches: whether it has the same arguments, and how many of them it has.
     fn similarity(&self, words: &[String]) -> Option<(bool, usize)> {
         let at = words.iter().position(|word| file_name(word) == self.program)?;
@@ -84,19 +118,26 @@ pub(super) fn find<'a>(
     for step in job.items_of("steps") {
         let Some(script) = step.get("run").map(|script| contexts.resolve_quietly(&script)) else { continue };
         let own = commands(script.text().unwrap_or_default());
-        if let Some(similarity) = own.iter().filter_map(|words| wanted.similarity(words)).max() {
+        let similarity = own.iter().filter_map(|words| wanted.similarity(words)).max();
+        if similarity.is_some() || own.iter().any(|words| wanted.is_run_through(words, directory, job.report)) {
             let is_enabled = step.get("if").is_none_or(|condition| contexts.holds(&condition));
-            matches.push(((similarity, is_enabled, step.get("env").is_some()), step));
+            let names_tests = similarity.is_none() && script.text().is_some_and(|text| text.contains("test"));
+            matches.push(((similarity, is_enabled, names_tests, step.get("env").is_some()), step));
         }
     }
-    let (_, best) = matches.iter().rev().max_by_key(|(rank, _)| *rank)?;
-    if matches.iter().any(|(_, other)| other.key != best.key && other.get("env").is_some()) {
+    let ((similarity, ..), best) = matches.iter().rev().max_by_key(|(rank, _)| *rank)?;
+    if similarity.is_none() && best.get("env").is_some() {
+        job.report.warn(best.error(&format!("this step seems to run {}; using its variables", wanted.program)));
+    } else if matches
+        .iter()
+        .any(|(rank, other)| rank.0.is_some() && other.key != best.key && other.get("env").is_some())
+    {
         job.report.warn(best.error("several steps run this program; using the variables of this one"));
     }
     Some(best.clone())
 }
 
-/// Names the variables of the steps that seem to run tests in another way, such as `make test`.
+/// Names the variables of the steps that seem to run tests in another way.
 pub(super) fn note_unused_variables(job: &Field, is_set: &dyn Fn(&str) -> bool) {
     for step in job.items_of("steps") {
         let runs_tests = step.node.get("run").and_then(Node::text).is_some_and(|script| script.contains("test"));

@@ -1,6 +1,5 @@
 //! Tests of what a job's command and services get. The expected values follow GitHub's documentation.
 
-use std::path::Path;
 use std::rc::Rc;
 
 use super::{Job, Request, read};
@@ -12,12 +11,13 @@ use crate::tree::Variables;
 fn load(workflow: &str, given: &str) -> (Job, Report) {
     let directory = tempfile::tempdir().unwrap();
     std::fs::write(directory.path().join("ci.yml"), workflow).unwrap();
+    std::fs::write(directory.path().join("Makefile"), "test:\n\t.venv/bin/python -m unittest").unwrap();
     let (assignments, command) = given.split_once("-- ").unwrap_or((given, ""));
     let pairs = assignments.split_whitespace().filter_map(|it| it.split_once('='));
     let named: Variables = pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
     let environment = Variables::from([("LICENCE".to_owned(), "hush-4711".to_owned())]);
     let words = shlex::split(command).unwrap();
-    let request = Request { named: &named, environment: &environment, command: Some((&words, Path::new("."))) };
+    let request = Request { named: &named, environment: &environment, command: Some((&words, directory.path())) };
     let report = Report::new(&Rc::new(Collector::new(&environment)));
     (read((directory.path(), "ci.yml"), &request, &report).unwrap().unwrap(), report)
 }
@@ -174,7 +174,24 @@ jobs:
 }
 
 #[test]
-fn ci_is_true_unless_it_is_set() {
+fn a_step_may_run_the_command_through_a_task_whose_file_names_it() {
+    let workflow = "
+jobs:
+  test:
+    steps:
+      - {run: make lint, env: {GOT: lint}}
+      - {run: make check-format, env: {GOT: format}}
+      - {run: npm test, env: {GOT: npm}}
+      - {run: make -j2 test, env: {GOT: make}}";
+    assert_eq!([got(workflow, "-- python3 -m unittest"), got(workflow, "-- pytest")], ["make", "unset"]);
+}
+
+#[test]
+fn githubs_default_variables_are_set_unless_the_workflow_sets_them() {
+    let variables = load("{name: Checks, jobs: {test: {}}}", "github.sha=ab12 github.token=x").0.variables;
+    let names = ["GITHUB_ACTIONS", "GITHUB_WORKFLOW", "GITHUB_JOB", "GITHUB_SHA", "RUNNER_OS"];
+    assert_eq!(names.map(|name| &*variables[name]), ["true", "Checks", "test", "ab12", "Linux"]);
+    assert!(variables.contains_key("GITHUB_WORKSPACE") && !variables.contains_key("GITHUB_TOKEN"));
     assert_eq!(load("jobs: {test: {}}", "").0.variables["CI"], "true");
     assert_eq!(load("jobs: {test: {env: {CI: ''}}}", "").0.variables["CI"], "");
 }

@@ -1,12 +1,13 @@
 //! Runs a protocol whose nodes are programs.
 
+use std::borrow::Cow;
 use std::cell::{Cell, OnceCell};
 use std::collections::BTreeSet;
 
 use seedstorm_application::fault_times::FaultTimes;
 use seedstorm_application::presets::{apply_grace_periods, is_exposed};
 use seedstorm_application::spec::{Application, StartUp};
-use seedstorm_application::{cluster_faults, large_suite, long_partition, stored};
+use seedstorm_application::{cluster_faults, large_suite, long_partition, stored, withheld};
 use seedstorm_base::ids::NodeNames;
 use seedstorm_base::rng::{Digest, Seed, Seeds};
 use seedstorm_kernel::activity;
@@ -118,7 +119,12 @@ impl ProgramRunner {
         mut options: RunOptions<'_>,
     ) -> Result<(RunResult, Route), ScenarioError> {
         run::mask_trace(scenario, &mut options)?;
-        let prepared = Cell::new(prepared);
+        let scenario = match prepared {
+            Some(Prepared::Simulated(_)) => Cow::Borrowed(scenario),
+            _ => withheld::with_credentials(self, (scenario, &plan), options.stop)?,
+        };
+        let is_as_prepared = matches!(scenario, Cow::Borrowed(_));
+        let (scenario, prepared) = (&*scenario, Cell::new(prepared.filter(|_| is_as_prepared)));
         let first_route = OnceCell::new();
         let missing_features = Cell::new(None);
         // If a program cannot start, this is called again with other plans.
@@ -356,6 +362,7 @@ impl Runner for ProgramRunner {
         scenario: &Scenario,
         plan: &FaultPlan,
     ) -> Result<Result<Digest, Box<FirstDifference>>, ScenarioError> {
+        let scenario = &*withheld::with_credentials(self, (scenario, plan), None)?;
         let difference = divergence::first_call(self.typed, scenario, plan);
         if let Some(mut difference) = difference.filter(|_| !activity::is_cancelled()) {
             let names = self.node_names(scenario);

@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use seedstorm_application::large_suite::LargeSuite;
 use seedstorm_application::lifecycle::Purpose;
 use seedstorm_application::secrets::{Secrets, declared_in};
+use seedstorm_application::stored;
 use seedstorm_application::trial::possible_causes;
 use seedstorm_base::ids::NodeNames;
 use seedstorm_base::time::{Span, Time};
@@ -34,7 +35,7 @@ pub(crate) fn context_for(scenario: &Scenario, plan: &FaultPlan, options: &RunOp
     // A run that spares a file must share no snapshot with the ordinary run of its plan.
     let is_inspected = visitor.is_some() || capture.is_some() && looks_inside || settings.spared.is_some();
     // A suite makes further trial runs for its seeds and its regression files.
-    if scenario.params.get("suite").is_none_or(|suite| *suite != true) {
+    if !stored::is_suite(scenario) {
         snapshots::hand_over_trials();
     }
     let mut forks = Vec::new();

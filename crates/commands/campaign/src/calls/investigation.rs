@@ -57,6 +57,8 @@ pub(super) struct Investigation<'a, 'r> {
     /// For a pair: why its effect is not compared, and whether its last run has shown a lost update.
     blind_spot: Option<Unjudged>,
     has_lost_update: bool,
+    /// Whether a GET shows the damage of that run.
+    is_visible: bool,
 }
 
 fn objections(run: &Finished) -> Vec<Objection> {
@@ -108,6 +110,7 @@ impl<'a, 'r> Investigation<'a, 'r> {
             pending: Vec::new(),
             blind_spot: None,
             has_lost_update: false,
+            is_visible: false,
         };
         investigation.conclude(memos)
     }
@@ -256,7 +259,9 @@ impl<'a, 'r> Investigation<'a, 'r> {
     }
 
     fn finding(&self, objection: &Objection) -> CallFinding {
-        CallFinding { rank: self.work.rank, ..objection.finding.clone() }
+        let mut finding = CallFinding { rank: self.work.rank, ..objection.finding.clone() };
+        finding.race.iter_mut().for_each(|race| race.is_visible = self.is_visible);
+        finding
     }
 
     fn is_known(&self, objection: &Objection) -> bool {
@@ -296,7 +301,8 @@ impl<'a, 'r> Investigation<'a, 'r> {
             experiment.freeze = freeze;
         };
         // Ten routes may overwrite the same rows. Only the one that reports show gets a run for its reproducer.
-        let is_shown = |it: &CallFinding| it.reproducer.is_some() && it.rank < self.work.rank;
+        let precedence = self.finding(&found).precedence();
+        let is_shown = |it: &CallFinding| it.reproducer.is_some() && it.precedence() < precedence;
         if self.work.known.findings.iter().any(|it| is_shown(it) && it.has_same_damage(&found.finding)) {
             return self.report(&run, &found).map(|()| Some(AttemptEnd::Violated));
         }
@@ -403,6 +409,7 @@ fn reproducer((runs, fault): Setup<'_>, run: &Finished, found: &Objection) -> Re
         evidence: found.evidence(),
     });
     let experiment = run.comparison().map_or_else(|| run.experiment.clone(), Comparison::with_outcome);
-    let (experiment, verdict) = (Experiment { rule, ..experiment }, of_rule.or(run.outcome.failure()));
+    let (mut experiment, verdict) = (Experiment { rule, ..experiment }, of_rule.or(run.outcome.failure()));
+    experiment.withhold_credentials();
     runs.reproducer((&experiment, fault), &run.outcome, verdict)
 }

@@ -94,6 +94,7 @@ pub fn reaim(
             return Ok(end);
         }
         scenario.faults.timeline.iter_mut().filter(|it| it.id == entry.id).for_each(|it| it.kind = entry.kind.clone());
+        experiment.withhold_credentials();
         stepping.experiment = Some(experiment);
         stored::edit(&mut scenario.params, |settings| settings.stepping = Some(stepping))?;
     }

@@ -5,12 +5,12 @@ use std::sync::atomic::Ordering;
 
 use seedstorm_oracle::experiment::Stepping;
 use seedstorm_oracle::history::History;
-use seedstorm_oracle::results::{AttemptEnd, CallResults, Gap, PointResult};
+use seedstorm_oracle::results::{AttemptEnd, CallFinding, CallResults, Gap, PointResult};
 use seedstorm_suite::selection::{contains, go_test, group_of};
 
 use super::runs::Runs;
 use super::work::{Dismissal, Event};
-use super::{Enumerated, EnumerationOptions, Observer, driver};
+use super::{Enumerated, EnumerationOptions, driver};
 
 /// The part of a name by which a runner skips a test. Go and Rust do not know the package, and Jasmine does not know
 /// the number of a repeated name.
@@ -30,13 +30,10 @@ fn left_out(history: &History) -> Vec<String> {
     names.into_iter().collect()
 }
 
-/// Announces the findings of a search with fewer tests that a complete one does not have.
-fn dismiss_earlier(complete: &CallResults, earlier: CallResults, observer: &dyn Observer) {
-    for finding in earlier.findings.into_iter().chain(earlier.unconfirmed) {
-        if !complete.findings.iter().any(|it| it.has_same_cause(&finding)) {
-            observer.on(&Event::Dismissed(finding, Dismissal::LaterTests));
-        }
-    }
+/// The findings of a search with fewer tests that a complete one does not have.
+fn dismissed(complete: &CallResults, earlier: CallResults) -> Vec<CallFinding> {
+    let all = earlier.findings.into_iter().chain(earlier.unconfirmed);
+    all.filter(|finding| !complete.findings.iter().any(|it| it.has_same_cause(finding))).collect()
 }
 
 /// Adds what an earlier search of the same command has found and tried.
@@ -87,7 +84,9 @@ pub(super) fn search(runs: &Runs<'_>, options: &EnumerationOptions<'_>) -> Enume
             if found.history.is_unfinished {
                 add_earlier(&mut found.results, earlier.results);
             } else {
-                dismiss_earlier(&found.results, earlier.results, options.observer);
+                for finding in dismissed(&found.results, earlier.results) {
+                    options.observer.on(&Event::Dismissed(finding, Dismissal::LaterTests));
+                }
             }
             found.progress.made += earlier.progress.made;
             found.progress.planned += earlier.progress.made;
@@ -103,7 +102,23 @@ pub(super) fn search(runs: &Runs<'_>, options: &EnumerationOptions<'_>) -> Enume
 
 #[cfg(test)]
 mod tests {
-    use super::skipped_as;
+    use super::*;
+
+    fn with_findings(routes: &[&str]) -> CallResults {
+        let finding = |route| {
+            let rest = r#""variant": "", "rank": 0, "summary": "", "details": [], "is_lasting": false"#;
+            serde_json::from_str(&format!(r#"{{"rule": "lost_work", "route": "{route}", {rest}}}"#)).unwrap()
+        };
+        CallResults { findings: routes.iter().map(finding).collect(), ..CallResults::default() }
+    }
+
+    #[test]
+    fn a_finding_with_fewer_tests_stays_unless_a_complete_search_lacks_it() {
+        let (earlier, mut later) = (with_findings(&["PUT /a", "PUT /b"]), with_findings(&["PUT /b"]));
+        assert_eq!(dismissed(&later, earlier.clone()), with_findings(&["PUT /a"]).findings);
+        add_earlier(&mut later, earlier.clone());
+        assert_eq!(later.findings, earlier.findings);
+    }
 
     #[test]
     fn tests_that_a_runner_cannot_tell_apart_are_skipped_together() {

@@ -5,6 +5,7 @@
 use seedstorm_base::time::Time;
 use seedstorm_model::failure::FailureCause;
 use seedstorm_model::property::Evidence;
+use seedstorm_oracle::view::RaceView;
 use serde::{Deserialize, Serialize};
 
 /// What has failed, how the run differs from a passing one, and what has caused that.
@@ -33,6 +34,9 @@ pub struct Answer {
     /// The code of the failed test, if the project has it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub source: Option<SourceExcerpt>,
+    /// The two requests, if the failure is their race. The passing run is then a serial order.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub race: Option<RaceView>,
 }
 
 /// What a failure needs.

@@ -39,16 +39,18 @@ impl<'a> FindingGroup<'a> {
         groups
     }
 
-    /// One group for each kind of damage to a table. Those with more pairs come first.
+    /// One group for each kind of damage to a table. Those that a GET shows come first, then those with more pairs.
     fn of_races(races: impl Iterator<Item = &'a CallFinding>) -> Vec<Self> {
         let mut groups: Vec<Self> = Vec::new();
         for finding in races {
             match groups.iter_mut().find(|group| group.0[0].has_same_damage(finding)) {
-                Some(Self(all)) => all.insert(all.partition_point(|it| it.rank < finding.rank), finding),
+                Some(Self(all)) => {
+                    all.insert(all.partition_point(|it| it.precedence() < finding.precedence()), finding)
+                }
                 None => groups.push(Self(vec![finding])),
             }
         }
-        groups.sort_by_key(|group| Reverse(group.0.len()));
+        groups.sort_by_key(|group| (group.0[0].precedence().0, Reverse(group.0.len())));
         groups
     }
 
@@ -101,11 +103,9 @@ impl<'a> FindingGroup<'a> {
             rows.extend((!first.other_routes.is_empty()).then(|| ("covers".to_owned(), first.other_routes.join(", "))));
             rows.extend(Label::Replay.position_in(&first.details).map(|place| first.details[place].clone()));
         }
-        let pair =
-            |finding: &&CallFinding| Some(format!("{} with {}", finding.route, finding.race.as_ref()?.other_route));
-        rows.extend(other_races.iter().filter_map(pair).map(|pair| ("also".to_owned(), pair)));
+        rows.extend(other_races.iter().map(|finding| ("also".to_owned(), pair_with_values(finding))));
         // Compose would take a single `$` for the start of a variable.
-        let quoted = |finding: &&CallFinding| json::to_string(&normalised(&finding.name())).replace('$', "$$");
+        let quoted = |finding: &&CallFinding| json::to_string(&normalised(&finding.entry())).replace('$', "$$");
         let names: Vec<String> = shown.iter().map(quoted).collect();
         rows.push(Label::Intended.row(format!("x-seedstorm: {{accept: [{}]}}", names.join(", "))));
         rows
@@ -115,6 +115,16 @@ impl<'a> FindingGroup<'a> {
     #[must_use]
     pub fn text(&self) -> String {
         self.rows().iter().map(|(label, text)| format!("{label:<10} {text}")).collect::<Vec<_>>().join("\n")
+    }
+}
+
+/// Such as `PUT /a with PUT /b: t.n of row 1 is 47; allowed: 44, in either order`.
+fn pair_with_values(finding: &CallFinding) -> String {
+    let text = |label: Label| label.position_in(&finding.details).map(|place| &finding.details[place].1);
+    let pair = format!("{} with {}", finding.route, finding.race.as_ref().map_or("", |race| &race.other_route));
+    match text(Label::Result).zip(text(Label::Allowed)) {
+        Some((result, allowed)) => format!("{pair}: {result}; allowed: {allowed}"),
+        None => pair,
     }
 }
 
@@ -284,7 +294,7 @@ mod tests {
     fn finding(rule: Rule, route: &str, variant: &str, rank: u32) -> CallFinding {
         let [route, variant, summary] = [route, variant, ""].map(str::to_owned);
         let details = vec![("fault".to_owned(), rank.to_string()), (REPLAY.to_owned(), rule.name().to_owned())];
-        let (other_routes, family, reproducer, race, formerly) = Default::default();
+        let (other_routes, family, reproducer, race, view, formerly) = Default::default();
         CallFinding {
             rule,
             route,
@@ -297,6 +307,7 @@ mod tests {
             is_lasting: rank == 9,
             reproducer,
             race,
+            view,
             formerly,
         }
     }
@@ -316,20 +327,19 @@ mod tests {
     }
 
     #[test]
-    fn races_are_grouped_by_their_damage_and_list_the_other_pairs() {
-        let race = |route, table: &str, rank| {
-            let race = Some(Race {
-                table: table.into(),
-                is_of_count: false,
-                other_route: "PUT /x".into(),
-                other_tables: Vec::new(),
-            });
-            CallFinding { race, ..finding(Rule::LostUpdate, route, table, rank) }
+    fn races_are_grouped_by_their_damage_and_a_visible_one_leads() {
+        let race = |route, table: &str, rank, is_visible| {
+            let (other_route, other_tables) = ("PUT /x".into(), Vec::new());
+            let race = Some(Race { table: table.into(), is_of_count: false, other_route, other_tables, is_visible });
+            let mut finding = CallFinding { race, ..finding(Rule::LostUpdate, route, table, rank) };
+            let values = [Label::Result.row("n is 1".into()), Label::Allowed.row("2".into())];
+            finding.details.extend(values.into_iter().filter(|_| !is_visible));
+            finding
         };
-        let all = [race("PUT /a", "s", 1), race("PUT /a", "t", 3), race("PUT /b", "t", 2)];
+        let all = [race("PUT /a", "s", 1, false), race("PUT /a", "t", 2, false), race("PUT /b", "t", 3, true)];
         let groups = FindingGroup::of_violations(&Vec::from_iter(&all));
-        let expected = "fault      2\nreplay it  lost_update\nalso       PUT /a with PUT /x\n\
-                        intended?  x-seedstorm: {accept: [\"lost_update t\"]}";
+        let expected = "fault      3\nreplay it  lost_update\nalso       PUT /a with PUT /x: n is 1; allowed: 2\n\
+                        intended?  x-seedstorm: {accept: [\"lost_update PUT /b with PUT /x\"]}";
         assert_eq!((groups.len(), groups[0].text().as_str()), (2, expected));
     }
 

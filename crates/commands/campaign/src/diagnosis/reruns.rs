@@ -19,6 +19,7 @@ use seedstorm_kernel::sim::{Outcome, Tracer};
 use seedstorm_model::failure::FailureCause;
 use seedstorm_model::fault::{Fault, FaultPlan};
 use seedstorm_model::orchestrator::AssertionKind;
+use seedstorm_oracle::experiment::Experiment;
 
 use super::DiagnosisError;
 use super::confirmation::{Check, Verdict};
@@ -81,7 +82,8 @@ pub(super) struct Reruns<'a> {
     run: FailedRun<'a>,
     failing: &'a Account,
     cause: Option<FailureCause>,
-    /// The scenario for runs without faults: it breaks no call, and is the same for all tests of a suite.
+    /// The scenario for runs without faults: it breaks no call, and is the same for all tests of a suite. The requests
+    /// of a race follow each other in it.
     undisturbed: Scenario,
     is_stepped: bool,
     shared: Option<&'a SharedRuns>,
@@ -102,7 +104,10 @@ impl<'a> Reruns<'a> {
             // The settings have just been read, so this cannot fail.
             let _ = stored::edit(&mut undisturbed.params, |settings| {
                 settings.only_test = None;
-                is_stepped = settings.stepping.as_mut().and_then(|it| it.experiment.take()).is_some();
+                if let Some(stepping) = &mut settings.stepping {
+                    is_stepped = stepping.experiment.is_some();
+                    stepping.experiment = stepping.experiment.as_ref().and_then(Experiment::in_turn);
+                }
             });
         }
         let cause = run.outcome.violation.as_ref().map(|it| FailureCause::of(&it.evidence));

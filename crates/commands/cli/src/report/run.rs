@@ -14,6 +14,8 @@ mod losses;
 pub(crate) mod message;
 pub mod nodes;
 pub mod page;
+pub(crate) mod race;
+pub(crate) mod race_page;
 pub mod replay_diff;
 pub(crate) mod services;
 pub mod setup;

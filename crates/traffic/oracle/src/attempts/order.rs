@@ -94,7 +94,7 @@ fn postpone_repeated(attempts: &mut [Attempt], points: &[Point<'_>]) {
 
 /// An application that has done a part of the work, or has answered already, is likeliest to swallow an error.
 fn promote_promising(attempts: &mut [Attempt], reference: &Reference, points: &[Point<'_>]) {
-    let racing = promote_races(attempts, points);
+    let racing = promote_races(attempts, reference, points);
     let mut best = BTreeMap::new();
     for (index, attempt) in
         attempts.iter_mut().enumerate().filter(|(_, it)| !it.is_optional() && !it.is_first_of_route())
@@ -122,7 +122,7 @@ fn promote_promising(attempts: &mut [Attempt], reference: &Reference, points: &[
 
 /// Gives the first round one race of each route with itself, and one with another request. Returns the routes that race
 /// with themselves.
-fn promote_races<'a>(attempts: &mut [Attempt], points: &[Point<'a>]) -> BTreeSet<&'a Arc<str>> {
+fn promote_races<'a>(attempts: &mut [Attempt], reference: &Reference, points: &[Point<'a>]) -> BTreeSet<&'a Arc<str>> {
     let mut best = BTreeMap::new();
     for (index, attempt) in attempts.iter().enumerate() {
         let (Pass::Pairs(partner), Some(race)) = (attempt.pass, &attempt.race) else { continue };
@@ -134,7 +134,11 @@ fn promote_races<'a>(attempts: &mut [Attempt], points: &[Point<'a>]) -> BTreeSet
         attempts[index].pass = if is_itself { Pass::FirstOfLikely } else { Pass::First };
     }
     best.retain(|&(_, is_itself), _| is_itself);
-    best.values().for_each(|&(.., index)| promote_duplicate(attempts, index));
+    for &(.., index) in best.values() {
+        if reference.usual(attempts[index].step).adds_rows() {
+            promote_duplicate(attempts, index);
+        }
+    }
     best.into_keys().map(|(route, _)| route).collect()
 }
 
@@ -200,6 +204,9 @@ mod tests {
         let first = all.iter().filter(|it| it.is_first_of_route() && it.fault == Injection::Duplicate);
         assert_eq!(Vec::from_iter(first.map(|it| &*it.call.call.shape)), ["INSERT INTO a"]);
         assert!(all.iter().any(|it| it.is_first_of_route() && it.fault == Injection::Outage));
+        let logs = "PUT /a -> 200; api>db SELECT FROM a; api>db UPDATE a; api>db INSERT INTO log";
+        let all = attempts(&reference(logs), &Plain).0;
+        assert!(all.iter().all(|it| !it.is_first_of_route() || it.fault != Injection::Duplicate));
     }
 
     #[test]

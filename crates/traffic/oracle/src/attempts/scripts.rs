@@ -6,7 +6,7 @@ use std::sync::Arc;
 use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::Span;
 use seedstorm_model::fault::FaultEntry;
-use seedstorm_proxy::SeenCall;
+use seedstorm_proxy::{CallId, SeenCall};
 use seedstorm_wire::{CallKind, TableUse, WriteKind};
 
 use super::order::Pass;
@@ -27,7 +27,7 @@ const READ_AFTER: Span = Span::secs(2);
 const LOCAL_RETRY_AFTER: Span = Span::ms(300);
 /// How many of the test's later requests read the data if its rows cannot be read.
 const MOST_READS: usize = 2;
-/// How many requests look for damage beneath a deleted resource.
+/// How many requests look whether damage is visible.
 const MOST_LOOKS: usize = 6;
 /// A retry is judged after the first of these times at which the request still works without a fault. The tokens of
 /// Simple JWT last five minutes.
@@ -40,6 +40,8 @@ pub(super) struct Race {
     other: Option<Request>,
     /// The calls at which the first request is held, with their numbers, and those at which the second is.
     pub(super) holds: [Vec<(SeenCall, u32)>; 2],
+    /// The calls among these that only continue the transaction in which their request was held before.
+    continuing: BTreeSet<CallId>,
     /// A hash of the second request.
     pub(super) partner: u64,
     /// Whether the first request is held before it changes old rows of a table in which the second does that too.
@@ -47,6 +49,16 @@ pub(super) struct Race {
     /// The positions of the steps whose tables are compared. All pairs of one step have the same, and so can share
     /// their controls.
     steps: Arc<[usize]>,
+}
+
+/// A place at which a request of a pair is held.
+pub struct Hold {
+    /// The fault that holds it.
+    pub fault: FaultEntry,
+    /// Whether that is the second request.
+    pub is_second: bool,
+    /// Whether it still has the locks that it had at the place before.
+    pub keeps_locks: bool,
 }
 
 /// The scripts of a pair, which differ only in what they read.
@@ -62,8 +74,10 @@ pub struct Plan {
     pub needs_answers: bool,
     /// What has to be learnt about the tables first.
     pub probes: Vec<Probe>,
-    /// If the pair deletes a resource: the one that reads it, and then the data around it.
-    pub after_deletion: Option<Script>,
+    /// The one that sends the GETs which may show damaged rows.
+    pub looks: Option<Script>,
+    /// Whether the pair deletes a resource, which the first of these then reads.
+    pub deletes: bool,
 }
 
 fn is_read_of(reference: &Reference, index: usize, step: &Step) -> bool {
@@ -113,8 +127,8 @@ fn probes(reference: &Reference, tables: &[ComparedTable]) -> Vec<Probe> {
     tables.iter().filter_map(probe).collect()
 }
 
-/// If one request deletes a resource that the other names: a GET of it, and the GETs nearby that read these tables.
-fn looks(reference: &Reference, index: usize, other: &Request, tables: &[ComparedTable]) -> Option<Vec<Request>> {
+/// A GET of the resource that one request deletes, if the other names it.
+fn look_at_deleted(reference: &Reference, index: usize, other: &Request) -> Option<Request> {
     let own = reference.record.steps[index].text.as_deref()?;
     let is_beneath = |(removal, change): &(&Request, &Request)| {
         let Some(&(_, id)) = removal.identifiers().last() else { return false };
@@ -125,7 +139,12 @@ fn looks(reference: &Reference, index: usize, other: &Request, tables: &[Compare
     };
     let (removal, _) = [(own, other), (other, own)].into_iter().find(is_beneath)?;
     let [route, line] = [&*removal.route, &removal.line].map(|text| text.replacen("DELETE", "GET", 1));
-    let mut looks = vec![Request { route: route.into(), line, body: String::new(), ..removal.clone() }];
+    Some(Request { route: route.into(), line, body: String::new(), ..removal.clone() })
+}
+
+/// That GET, and those nearby that read these tables.
+fn looks(reference: &Reference, index: usize, deleted: Option<Request>, tables: &[ComparedTable]) -> Vec<Request> {
+    let mut looks = Vec::from_iter(deleted);
     let keys: BTreeSet<String> = tables.iter().map(|it| key_of(&it.table)).collect();
     let shows_table =
         |step: &Step| foreground(step).flat_map(|it| &it.tables).any(|it| keys.contains(&key_of(&it.table)));
@@ -135,7 +154,7 @@ fn looks(reference: &Reference, index: usize, other: &Request, tables: &[Compare
             looks.push(text.clone());
         }
     }
-    Some(looks)
+    looks
 }
 
 fn time_to_read(reference: &Reference, steps: &[&Step]) -> Span {
@@ -154,6 +173,15 @@ fn overwrites(pair: &Pair<'_>) -> bool {
     held.any(|used| of_second.contains(&key_of(&used.table)))
 }
 
+/// The holds that are separated from the one before only by statements of the same open transaction.
+fn continuing<'a>(step: &'a Step, holds: &'a [&StepCall]) -> impl Iterator<Item = CallId> + 'a {
+    let continues = |pair: &&[&StepCall]| {
+        let mut between = foreground(step).filter(|call| (pair[0].seen.id..pair[1].seen.id).contains(&call.seen.id));
+        between.all(|call| call.is_in_transaction && call.seen.connection == pair[1].seen.connection)
+    };
+    holds.windows(2).filter(continues).map(|pair| pair[1].seen.id)
+}
+
 /// The races of the pairs that have the same first request.
 fn races(reference: &Reference, of_step: &[Pair<'_>]) -> Vec<Race> {
     let (all, index) = (&reference.record.steps, of_step[0].index);
@@ -166,6 +194,9 @@ fn races(reference: &Reference, of_step: &[Pair<'_>]) -> Vec<Race> {
     let race = |pair: &Pair<'_>| Race {
         other: pair.other.clone(),
         holds: [located(&all[index], &pair.holds), located(pair.second, &pair.holds_of_second)],
+        continuing: continuing(&all[index], &pair.holds)
+            .chain(continuing(pair.second, &pair.holds_of_second))
+            .collect(),
         partner: content_hash(&(pair.second.request.id.0, pair.other.as_ref().map(|it| (&it.line, &it.body)))),
         is_promising: pair.partner == Partner::Refused || overwrites(pair),
         steps: Arc::clone(&steps),
@@ -215,25 +246,30 @@ impl Attempt {
         };
         let tables = reference.tables.changed_by(&steps);
         let reads = Vec::from_iter(later_reads(reference, self.step).take(MOST_READS));
+        let deleted = race.other.as_ref().and_then(|other| look_at_deleted(reference, self.step, other));
+        let (deletes, looks) = (deleted.is_some(), looks(reference, self.step, deleted, &tables));
         Plan {
             rows: rows(reference, step, tables.clone(), false).map(script),
             rows_in_request: rows(reference, step, tables.clone(), true).map(script),
             answers: (!reads.is_empty() || !counted_calls.is_empty()).then(|| script(Reading::Answers(reads))),
             needs_answers: updates_other_store(reference, step),
             probes: probes(reference, &tables),
-            after_deletion: (race.other.as_ref())
-                .and_then(|other| looks(reference, self.step, other, &tables))
-                .map(|looks| script(Reading::Answers(looks))),
+            looks: (!looks.is_empty()).then(|| script(Reading::Answers(looks))),
+            deletes,
         }
     }
 
-    /// The faults that hold a request of its pair, each for one run, and whether that is the second request.
+    /// The places at which a request of its pair is held, each for one run.
     #[must_use]
-    pub fn holds(&self, reference: &Reference) -> Vec<(FaultEntry, bool)> {
-        let of_requests = self.race.iter().flat_map(|race| race.holds.iter().zip([false, true]));
-        of_requests
-            .flat_map(|(all, is_second)| all.iter().map(move |at| (self.entry_at(reference, at), is_second)))
-            .collect()
+    pub fn holds(&self, reference: &Reference) -> Vec<Hold> {
+        let Some(race) = &self.race else { return Vec::new() };
+        let hold = |(at, is_second): (&(SeenCall, u32), bool)| Hold {
+            fault: self.entry_at(reference, at),
+            is_second,
+            keeps_locks: race.continuing.contains(&at.0.id),
+        };
+        let of_requests = race.holds.iter().zip([false, true]);
+        of_requests.flat_map(|(all, is_second)| all.iter().map(move |at| (at, is_second))).map(hold).collect()
     }
 
     /// How long after a failure its request is sent again to screen it, and the times that may then judge it.

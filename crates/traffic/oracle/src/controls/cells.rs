@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::harmless::{is_revision, is_time};
 use crate::record::Played;
 use crate::results::Unjudged;
-use crate::rows::{ABSENT, PRESENT, Row, State, TIME, hash_of_key, is_same};
+use crate::rows::{ABSENT, PRESENT, Row, Rows, State, TIME, hash_of_key, is_same, with_hashes};
 use crate::script::{Cell, Expected, Place, Reading, Script};
 
 /// How many cells of old rows are compared. A request may update every row of a table.
@@ -18,8 +18,12 @@ type ByKey = BTreeMap<String, Row>;
 
 impl Cell {
     fn new(table: &Arc<str>, place: Place, before: &str) -> Self {
-        let is_number = matches!(&place, Place::Column(_, column) | Place::New(column) if !is_time(column));
-        Self { table: table.clone(), place, before: before.to_owned(), is_number }
+        let (is_number, before) = match &place {
+            Place::Column(_, column) => (!is_time(column), with_hashes(column, before)),
+            Place::New(column) => (!is_time(column), before.to_owned()),
+            _ => (false, before.to_owned()),
+        };
+        Self { table: table.clone(), place, before, is_number, is_hashed: true }
     }
 
     pub(crate) fn is_changed(&self, value: &str) -> bool {
@@ -28,18 +32,20 @@ impl Cell {
 }
 
 /// The cells of old rows that differ in any of the others.
-fn of_old_rows(table: &Arc<str>, rows: &ByKey, others: &[&ByKey]) -> Vec<Cell> {
+fn of_old_rows(table: &Arc<str>, rows: &Rows, others: &[&ByKey]) -> Vec<Cell> {
     let mut cells = Vec::new();
-    for (key, row) in rows {
+    for (key, row) in rows.by_key.iter().flatten() {
         let is_deleted = others.iter().any(|rows| !rows.contains_key(key));
-        cells.extend(is_deleted.then(|| Cell::new(table, Place::Row(key.clone()), PRESENT)));
+        cells.extend(is_deleted.then(|| Cell::new(table, Place::Row(rows.stored_key(key)), PRESENT)));
         // An answer may gain members.
         let columns: BTreeSet<&Arc<str>> =
             others.iter().filter_map(|it| it.get(key)).chain([row]).flat_map(Row::keys).collect();
         for column in columns {
             let value = row.get(column).map_or(ABSENT, String::as_str);
             let is_changed = others.iter().filter_map(|it| it.get(key)?.get(column)).any(|it| !is_same(it, value));
-            cells.extend(is_changed.then(|| Cell::new(table, Place::Column(key.clone(), column.clone()), value)));
+            cells.extend(
+                is_changed.then(|| Cell::new(table, Place::Column(rows.stored_key(key), column.clone()), value)),
+            );
         }
     }
     cells
@@ -87,11 +93,11 @@ impl Script {
             };
             counts.push(Cell::new(table, Place::Count, &rows.count.to_string()));
             let others: Option<Vec<&ByKey>> = others.iter().map(|it| it.by_key.as_ref()).collect();
-            let Some((rows, others)) = rows.by_key.as_ref().zip(others) else { continue };
+            let Some((by_key, others)) = rows.by_key.as_ref().zip(others) else { continue };
             expected.cells.extend(of_old_rows(table, rows, &others));
-            let of_new = of_new_rows(table, rows, &others);
+            let of_new = of_new_rows(table, by_key, &others);
             if !of_new.is_empty() {
-                let keys: BTreeSet<u32> = rows.keys().map(|key| hash_of_key(key)).collect();
+                let keys: BTreeSet<u32> = by_key.keys().map(|key| hash_of_key(key)).collect();
                 expected.old_rows.insert(table.clone(), keys.into_iter().collect());
             }
             new.extend(of_new);

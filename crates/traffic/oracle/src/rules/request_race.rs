@@ -2,24 +2,46 @@
 
 use seedstorm_wire::WriteKind;
 
-use super::Objection;
+use super::{Objection, remedy};
 use crate::comparison::Comparison;
+use crate::experiment::Pair;
+use crate::label::Label;
+use crate::lanes::Lanes;
 use crate::results::Rule;
+use crate::tables::{key_of, written_by};
+use crate::view::{RaceResult, RaceView, Sent};
 
 pub(super) fn check(run: Comparison<'_>) -> Option<Objection> {
     let (together, in_sequence) = (run.pair()?, run.usual.in_sequence?);
     // Removing something twice is harmless.
     let deletes = run.usual.writes.iter().any(|write| write.kind == WriteKind::Delete);
     let have_succeeded = run.said_twice()?.iter().all(|said| said.is_success([&run.usual.said()]));
-    (have_succeeded
-        && together.successes() > in_sequence.successes()
-        && together.inserts > in_sequence.inserts
-        && !deletes)
-        .then(|| {
-            Objection::new(Rule::RequestRace, run, "two equal requests both succeed, although only one should")
-                .line("together", together.describe())
-                .line("in turn", in_sequence.describe())
-        })
+    if !have_succeeded
+        || deletes
+        || together.successes() <= in_sequence.successes()
+        || together.inserts <= in_sequence.inserts
+    {
+        return None;
+    }
+    let mut objection =
+        Objection::new(Rule::RequestRace, run, "two equal requests both succeed, although only one should")
+            .line(Label::Together.name(), together.describe())
+            .line(Label::InTurn.name(), in_sequence.describe());
+    let uses = run.step.activity.calls.iter().filter(|it| !run.usual.logs.contains(&it.seen.call.shape));
+    let inserted = uses.flat_map(written_by).filter(|it| it.write == Some(WriteKind::Insert));
+    let lanes = Lanes::of(run, inserted.map(|it| key_of(&it.table)).collect());
+    let result = |sent, Pair { answers, inserts }: Pair| RaceResult {
+        sent,
+        answers: answers.map(|answer| answer.to_string()),
+        values: vec![inserts.to_string()],
+    };
+    objection.finding.view = Some(RaceView {
+        subjects: vec!["committed INSERTs".to_owned()],
+        results: vec![result(Sent::Together, together), result(Sent::InTurn, in_sequence)],
+        ..lanes.view([0, 1].map(|_| objection.finding.route.clone()), Vec::new())
+    });
+    objection.finding.details.extend(remedy::of_read(&lanes).map(|it| Label::Remedy.row(it.to_owned())));
+    Some(objection)
 }
 
 #[cfg(test)]

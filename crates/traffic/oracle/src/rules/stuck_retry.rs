@@ -38,8 +38,12 @@ pub fn is_worth_retrying(run: Comparison<'_>) -> bool {
 
 /// Whether the retries have reached their dependencies. Otherwise the service has not recovered, which is another rule.
 fn has_working_links(run: Comparison<'_>, played: &Played) -> bool {
-    let of_last =
-        run.step.activity.calls.iter().filter(|it| played.senders.get(&it.seen.id) == Some(&(played.said.len() - 1)));
+    let of_last = run
+        .step
+        .activity
+        .calls
+        .iter()
+        .filter(|it| run.record.senders.of_calls.get(&it.seen.id) == Some(&(played.said.len() - 1)));
     let mut calls = of_last.filter(|call| call.seen.call.kind != CallKind::Setup).peekable();
     calls.peek().is_some() && calls.all(|call| call.answer.is_success() || call.error.is_some())
 }

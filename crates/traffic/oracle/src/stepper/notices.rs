@@ -40,6 +40,7 @@ impl Stepper {
             }
             notice if self.stage == Stage::Playing => return self.on_notice_of_script(notice, proxy),
             Notice::Asked(seen) if !self.is_from_test(&seen) => {
+                self.note_sender(&seen);
                 self.callers.extend((!seen.serves_request).then_some(seen.caller));
                 return self.test_nodes.contains(seen.callee)
                     && !seen.serves_request
@@ -77,6 +78,16 @@ impl Stepper {
 
     fn is_from_test(&self, seen: &SeenCall) -> bool {
         self.test_nodes.contains(seen.caller) && !seen.serves_request
+    }
+
+    /// Notes whether a call is made for a request or for its duplicate.
+    fn note_sender(&mut self, seen: &SeenCall) {
+        let is_sent_twice = self.experiment.as_ref().is_some_and(|it| it.procedure == Procedure::SendTwice);
+        let Some(step) = self.record.steps.last().filter(|_| is_sent_twice) else { return };
+        let are_open = [step.answer.is_none(), matches!(step.duplicate, Some((_, None)))];
+        let is_open = |held: &SeenCall| step.activity.calls.iter().all(|call| call.seen.id != held.id);
+        let is_held = self.record.strikes.first.as_ref().is_some_and(is_open);
+        self.record.senders.note(seen, &Vec::from_iter((0..2).filter(|&it| are_open[it])), is_held);
     }
 
     /// The tests do something else during a step. If they do it in the process of its server, they run in parallel.
@@ -122,7 +133,8 @@ impl Stepper {
             let text = proxy.bytes_of(seen.id).and_then(|bytes| Request::parse(&seen.call.shape, &bytes));
             let has_secret =
                 |it: &Request| [&it.line, &it.body].into_iter().chain(&it.headers).any(|it| proxy.has_secret(it));
-            step.text = text.filter(|text| !has_secret(text)).map(Arc::new);
+            let recorded = Some(step.nth);
+            step.text = text.filter(|text| !has_secret(text)).map(|it| Arc::new(Request { recorded, ..it }));
         }
     }
 
@@ -214,8 +226,9 @@ impl Stepper {
     }
 
     /// A call between services belongs to the step in which it ends, since a pop may block for long.
-    fn on_call_end(&mut self, seen: SeenCall, reply: Reply) {
+    fn on_call_end(&mut self, seen: SeenCall, mut reply: Reply) {
         self.look_for_resent_push(&seen, &reply);
+        reply.long_shape.take_if(|_| self.experiment.is_none());
         if self.stage == Stage::Idle {
             return self.record.idle.add(self.now, seen, reply, true);
         }

@@ -1,6 +1,6 @@
 //! Plays the script of an experiment in place of its step. The test's own request is never admitted.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use seedstorm_base::time::{Span, Time};
 use seedstorm_proxy::{CallId, Notice, Origin, Proxy, SeenCall};
@@ -38,8 +38,6 @@ pub(super) struct Player {
     active_at: Time,
     /// The entry and the call that the fault has struck, until that call ends.
     struck: Option<(u32, CallId)>,
-    /// For each connection, the position of the request that has used it last.
-    users: BTreeMap<u64, usize>,
     task: Task,
     played: Played,
 }
@@ -58,17 +56,9 @@ impl Player {
         proxy.send(self.own.0, &bytes, now)
     }
 
-    /// The wire does not show for which of two open requests a call is made, but the first is held for a while.
-    fn note_sender(&mut self, seen: &SeenCall) {
-        let open = Vec::from_iter((0..self.sent.len()).filter(|&index| self.sent[index].1.is_none()));
-        let sender = match (&open[..], self.struck) {
-            ([], _) => return,
-            (&[.., last], Some(_)) => last,
-            (&[only], None) => only,
-            (&[first, ..], None) => self.users.get(&seen.connection).copied().unwrap_or(first),
-        };
-        self.users.insert(seen.connection, sender);
-        self.played.senders.insert(seen.id, sender);
+    /// The positions of the requests that have no answer yet.
+    fn open_requests(&self) -> Vec<usize> {
+        (0..self.sent.len()).filter(|&index| self.sent[index].1.is_none()).collect()
     }
 
     fn on_answer(&mut self, id: CallId, reply: &Reply, script: &Script) {
@@ -132,9 +122,9 @@ impl Stepper {
         self.record.steps.push(step);
         self.record.strikes.count = experiment.control.is_some().into();
         self.stage = Stage::Playing;
-        let (sent, struck, users, played) = Default::default();
+        let (sent, struck, played) = Default::default();
         let (began, active_at, task) = (self.now, self.now, Task::Sending);
-        self.player = own.map(|own| Player { own, began, sent, active_at, struck, users, task, played });
+        self.player = own.map(|own| Player { own, began, sent, active_at, struck, task, played });
         true
     }
 
@@ -148,7 +138,9 @@ impl Stepper {
         };
         match notice {
             Notice::Asked(seen) | Notice::Answered { seen, .. } if is_of_tests(&seen) => {}
-            Notice::Asked(seen) if seen.origin == Origin::Program => player.note_sender(&seen),
+            Notice::Asked(seen) if seen.origin == Origin::Program => {
+                self.record.senders.note(&seen, &player.open_requests(), player.struck.is_some());
+            }
             Notice::Answered { seen, reply, .. } if seen.origin == Origin::Program => {
                 player.struck.take_if(|(_, call)| *call == seen.id);
                 if matches!(player.task, Task::Sending) {

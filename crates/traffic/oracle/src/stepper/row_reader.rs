@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use seedstorm_base::secret_names::is_secret_name;
 use seedstorm_wire::{Protocol, Table};
 
 use crate::rows::{MOST_ROWS, NULL, Rows, State};
@@ -96,11 +97,12 @@ impl RowReader {
                     let values = || row.iter().map(|value| value.clone().unwrap_or_else(|| NULL.to_owned()));
                     (Vec::from_iter(values().take(keys)).join(", "), names.iter().cloned().zip(values()).collect())
                 };
-                Some(Rows { count: rows.len(), by_key: Some(rows.iter().map(keyed).collect()) })
+                let secret_key = names.iter().take(keys).find(|name| is_secret_name(name)).cloned();
+                Some(Rows { count: rows.len(), by_key: Some(rows.iter().map(keyed).collect()), secret_key })
             }
             (Asked::Count, Some(rows)) => {
                 let count = rows.concat().pop().flatten().and_then(|count| count.parse().ok());
-                count.map(|count| Rows { count, by_key: None })
+                count.map(|count| Rows { count, ..Rows::default() })
             }
             (_, None) => None,
         };

@@ -345,7 +345,7 @@ impl Parser {
             self.record.strikes.resent = Some(write.clone().ok_or("only a push can be resent")?);
         }
         let sender = usize::from(flags.take("second")) + 2 * usize::from(flags.take("third"));
-        self.record.played.get_or_insert_default().senders.insert(seen.id, sender);
+        self.record.senders.of_calls.insert(seen.id, sender);
         let is_empty = flags.take("empty");
         let mut writes = match seen.call.kind {
             CallKind::Commit => std::mem::take(&mut self.uncommitted),

@@ -223,7 +223,9 @@ impl Proxy {
         for write in reply.iter_mut().flat_map(|reply| &mut reply.writes) {
             self.hide_secrets(&mut write.shape);
         }
-        reply.iter_mut().flat_map(|reply| &mut reply.body).for_each(|body| self.hide_secrets(body));
+        for text in reply.iter_mut().flat_map(|reply| reply.body.iter_mut().chain(&mut reply.long_shape)) {
+            self.hide_secrets(text);
+        }
         let Some(index) = connection.index_of_request(response.request) else { return };
         if connection.is_gated() {
             let start = connection.calls[index].start;

@@ -47,11 +47,28 @@ module SeedstormHook
     end
 
     # An example without a description gets one only while it runs, so its position tells it from its siblings.
+    def seedstorm_description(example)
+      position = example.metadata[:description].to_s.empty? ? " [#{example.metadata[:scoped_id]}]" : ""
+      "#{example.file_path.sub(%r{\A\./}, '')} > #{example.full_description.strip}#{position}"
+    end
+
+    # Equal names are numbered in the order of their definitions, because the examples may run in a random one.
     def seedstorm_name(example)
-      example.metadata[:seedstorm_name] ||= begin
-        position = example.metadata[:description].to_s.empty? ? " [#{example.metadata[:scoped_id]}]" : ""
-        "#{example.file_path.sub(%r{\A\./}, '')} > #{example.full_description.strip}#{position}"
+      @seedstorm_counts ||= Hash.new(0)
+      unnamed = example.metadata[:seedstorm_name] ? [] : RSpec.world.all_examples + [example]
+      unnamed.each do |each|
+        each.metadata[:seedstorm_name] ||= begin
+          name = seedstorm_description(each)
+          (@seedstorm_counts[name] += 1) > 1 ? "#{name} (#{@seedstorm_counts[name]})" : name
+        end
       end
+      example.metadata[:seedstorm_name]
+    end
+
+    # A file cannot be loaded, or a hook of a group or of the suite has failed.
+    def notify_non_example_exception(error, description)
+      SeedstormHook.guarded { SeedstormHook.failure("rspec > #{description.lines.first.strip.chomp('.')}", error) }
+      super
     end
 
     { example_started: "start", example_passed: "passed", example_pending: "skipped" }.each do |method, event|

@@ -1,8 +1,10 @@
 //! Decodes MySQL's values from the text protocol and from the binary protocol of prepared statements.
 
+use std::sync::Arc;
+
 use crate::frame::Undecoded::Malformed;
 use crate::frame::{Result, little_endian, signed, sized_value, take};
-use crate::value::{MAX_VALUES, Value, prefix};
+use crate::value::{MAX_VALUES, Value, lossy, prefix};
 
 // The codes of types.
 const DECIMAL: u8 = 0;
@@ -36,6 +38,18 @@ pub(super) struct Type {
     is_binary_string: bool,
     /// Whether the client has sent this parameter ahead, with `COM_STMT_SEND_LONG_DATA`.
     pub(super) is_sent_ahead: bool,
+}
+
+/// A column's definition begins with its catalog, its schema, two names of its table, its alias and its own name.
+pub(super) fn column_name(mut definition: &[u8]) -> Option<Arc<str>> {
+    const LONGEST_NAME: usize = 64;
+    let mut names = [&[][..]; 6];
+    for name in &mut names {
+        let length = integer(&mut definition).ok()?;
+        *name = take(&mut definition, length as usize).ok()?;
+    }
+    let name = if names[5].is_empty() { names[4] } else { names[5] };
+    Some(lossy(&name[..name.len().min(LONGEST_NAME)]).into())
 }
 
 impl Type {

@@ -109,7 +109,7 @@ fn dollar(text: &str) -> usize {
 }
 
 /// The class and the length of the first token. White space and comments have no class.
-fn first(text: &str, dialect: Dialect) -> (Option<Class>, usize) {
+pub(super) fn first(text: &str, dialect: Dialect) -> (Option<Class>, usize) {
     let bytes = text.as_bytes();
     let (is_mysql, is_pattern) = (dialect == Dialect::Mysql, dialect == Dialect::Pattern);
     let line = || (None, span(bytes, 1, |byte| byte != b'\n'));

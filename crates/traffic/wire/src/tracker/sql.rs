@@ -9,7 +9,7 @@ use crate::connection::Protocol;
 use crate::digest::Digest;
 use crate::frame::MAX_FRAME_BYTES;
 use crate::message::{MAX_OPERATIONS, Operation, Outcome, Request, Response, Status, Transaction, Verb};
-use crate::shape::bounded;
+use crate::shape::{bounded, long};
 use crate::sql::{self, Dialect, Effect};
 use crate::value::{MAX_VALUES, Value};
 
@@ -24,6 +24,8 @@ const ROLLBACK_ERRORS: [u16; 2] = [1206, 1213];
 #[derive(Clone)]
 struct Statement {
     shape: Arc<str>,
+    /// The shape with more of its text, if it is clipped.
+    long_shape: Option<Arc<str>>,
     effect: Effect,
     table: Option<u64>,
     tables: Vec<TableUse>,
@@ -84,6 +86,7 @@ fn statements(request: &Request, dialect: Dialect) -> Vec<Statement> {
                 {
                     all.push(Statement {
                         shape: bounded(&shape),
+                        long_shape: long(&shape),
                         effect,
                         table,
                         tables,
@@ -100,7 +103,7 @@ fn statements(request: &Request, dialect: Dialect) -> Vec<Statement> {
             Verb::Sync => ("sync", Effect::Setup),
             _ => ("command", Effect::Setup),
         };
-        all.push(Statement { shape: shape.into(), effect, table: None, tables: Vec::new(), content: request.digest });
+        all.push(Statement::without_tables(shape, effect, request.digest));
     }
     all
 }
@@ -123,6 +126,10 @@ fn error_of(status: &Status) -> Option<SqlError> {
 }
 
 impl Statement {
+    fn without_tables(shape: &str, effect: Effect, content: u64) -> Self {
+        Self { shape: shape.into(), long_shape: None, effect, table: None, tables: Vec::new(), content }
+    }
+
     fn may_write(&self) -> bool {
         use Effect::{NestedWrite, Notify, Other, Procedure, Temporary, Truncate, Write};
         matches!(self.effect, Write(_) | NestedWrite(_) | Truncate | Temporary | Procedure | Notify | Other)
@@ -289,11 +296,18 @@ impl Uncommitted {
 }
 
 impl Pending {
+    fn long_shape(&self) -> Option<Arc<str>> {
+        let named = self.statements.iter().filter(|it| it.may_write() || !it.tables.is_empty());
+        let named = named.take(MAX_NAMED_STATEMENTS);
+        named.clone().find(|it| it.long_shape.is_some())?;
+        Some(Vec::from_iter(named.map(|it| &**it.long_shape.as_ref().unwrap_or(&it.shape))).join("; ").into())
+    }
+
     /// The last statement of a batch that has more outcomes than the decoder keeps.
     fn last_statement(&self, outcome: &Outcome) -> Statement {
         let effect = if outcome.message == "ROLLBACK" { Effect::Rollback } else { Effect::Setup };
         let known = self.statements.last().filter(|_| !self.has_omitted).cloned();
-        known.unwrap_or(Statement { shape: Arc::default(), effect, table: None, tables: Vec::new(), content: 0 })
+        known.unwrap_or(Statement::without_tables("", effect, 0))
     }
 }
 
@@ -339,6 +353,7 @@ impl SqlCalls {
             answer: database_answer(response),
             is_empty: is_empty == Some(true) && !response.is_error(),
             is_opaque: pending.statements.iter().any(Statement::is_opaque),
+            long_shape: pending.long_shape(),
             tables: pending.statements.into_iter().flat_map(|statement| statement.tables).collect(),
             error: response.outcomes.iter().find_map(|outcome| error_of(&outcome.status)),
             is_in_transaction: transaction.is_some_and(|it| it != Transaction::Idle),

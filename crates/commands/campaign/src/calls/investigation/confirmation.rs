@@ -27,7 +27,7 @@ impl Confirmation<'_> {
             one.has_same_cause(other) || (one.rule, &one.variant) == (other.rule, &other.variant)
         };
         let mut same = objections(&self.run).into_iter().find(is_same)?;
-        same.finding = CallFinding { details: same.finding.details, ..found.finding.clone() };
+        same.finding = CallFinding { details: same.finding.details, view: same.finding.view, ..found.finding.clone() };
         Some(same)
     }
 }

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use seedstorm_base::time::Span;
 use seedstorm_model::fault::FaultEntry;
-use seedstorm_oracle::attempts::Plan;
+use seedstorm_oracle::attempts::{Hold, Plan};
+use seedstorm_oracle::comparison::Comparison;
 use seedstorm_oracle::controls::NoControl;
 use seedstorm_oracle::experiment::{Course, Experiment, FULL_FREEZE};
 use seedstorm_oracle::record::Played;
@@ -14,6 +15,15 @@ use seedstorm_oracle::script::{Order, Reading, Script};
 use super::{Investigation, objection};
 use crate::calls::runs::{Finished, Halt, locked};
 use crate::calls::tuning::MOST_CONTROLS;
+
+/// What GETs show after a race.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Sight {
+    Damage,
+    /// They show no damage, and the first is told that its resource does not exist.
+    NoResource,
+    Nothing,
+}
 
 impl Investigation<'_, '_> {
     /// Makes a control run that several attempts at a step need, unless another one has made it.
@@ -117,11 +127,15 @@ impl Investigation<'_, '_> {
 
     /// Holds a request of the pair at each of its places, until one shows a lost update.
     fn hold_at_each_place(&mut self, script: Script, plan: &Plan) -> Result<AttemptEnd, Halt> {
-        let (mut end, mut has_struck) = (None, false);
-        for (hold, is_second) in self.attempt.holds(&self.recording.recorded.reference) {
+        let (mut end, mut has_struck, mut has_met_lock) = (None, false, false);
+        for Hold { fault, is_second, keeps_locks } in self.attempt.holds(&self.recording.recorded.reference) {
+            // The other request would wait for the same lock, and get no further.
+            if keeps_locks && has_met_lock {
+                continue;
+            }
             let ordered = |script: Script| if is_second { script.reversed() } else { script };
             let mut script = ordered(script.clone());
-            self.fault = hold;
+            self.fault = fault;
             let mut run = self.run_script(&script)?;
             if differs(&run) {
                 script.remove_noise(&mut |control| self.play(control))?;
@@ -130,14 +144,18 @@ impl Investigation<'_, '_> {
                     self.blind_spot = self.blind_spot.or(Some(Unjudged::Varying));
                 }
             }
-            let is_of_rows = matches!(script.reading, Reading::Rows { .. });
-            if let Some(looks) =
-                plan.after_deletion.as_ref().filter(|_| is_of_rows && objection(&run, Rule::LostUpdate).is_some())
-                && self.is_invisible(&ordered(looks.clone()))?
+            self.is_visible = matches!(script.reading, Reading::Answers(_));
+            if let Some(looks) = plan.looks.as_ref().filter(|_| !self.is_visible)
+                && objection(&run, Rule::LostUpdate).is_some()
             {
-                script.expected.iter_mut().for_each(|expected| expected.is_invisible = true);
+                let sight = self.look(&ordered(looks.clone()))?;
+                self.is_visible = sight == Sight::Damage;
+                if plan.deletes && sight == Sight::NoResource {
+                    script.expected.iter_mut().for_each(|expected| expected.is_invisible = true);
+                }
                 run = self.run_script(&script)?;
             }
+            has_met_lock = run.comparison().is_some_and(Comparison::has_met_lock);
             has_struck |= run.comparison().is_some();
             self.first = run.experiment.clone();
             end = end.max(self.follow_objections(&run)?);
@@ -150,12 +168,15 @@ impl Investigation<'_, '_> {
         Ok(end.unwrap_or(AttemptEnd::Recovered))
     }
 
-    /// Whether the race leaves its resource deleted, and no GET of this script then shows a difference.
-    fn is_invisible(&mut self, looks: &Script) -> Result<bool, Halt> {
-        let Ok((script, _)) = self.with_controls(looks)? else { return Ok(false) };
+    /// Repeats the race with a script that sends GETs.
+    fn look(&mut self, looks: &Script) -> Result<Sight, Halt> {
+        let Ok((script, _)) = self.with_controls(looks)? else { return Ok(Sight::Nothing) };
         let run = self.run_script(&script)?;
-        Ok(run.played().is_some_and(|played| script.finds_nothing(played))
-            && objection(&run, Rule::LostUpdate).is_none())
+        Ok(match run.played() {
+            _ if objection(&run, Rule::LostUpdate).is_some() => Sight::Damage,
+            Some(played) if script.finds_nothing(played) => Sight::NoResource,
+            _ => Sight::Nothing,
+        })
     }
 
     /// Plays the retry after this time. Returns `None` if the request does not work that late even without a fault.

@@ -139,7 +139,7 @@ impl FakeAttempt {
     /// All attempts of a route find the same, so that examples compete.
     pub(super) fn finding(&self, rank: u32) -> CallFinding {
         let rule = if self.truth == Truth::Warning { Rule::WrongStatus } else { Rule::LostWork };
-        let (variant, summary, details, other_routes, family, reproducer, race, formerly) = Default::default();
+        let (variant, summary, details, other_routes, family, reproducer, race, view, formerly) = Default::default();
         let (route, is_lasting) = (self.route.to_string(), false);
         CallFinding {
             rule,
@@ -153,6 +153,7 @@ impl FakeAttempt {
             is_lasting,
             reproducer,
             race,
+            view,
             formerly,
         }
     }

@@ -112,9 +112,8 @@ fn next_steps(scenario: &ScenarioResults) -> Vec<String> {
             "write a short script of plain requests, as `seedstorm guide programs/local-servers` shows",
         ),
     ];
-    let steps =
-        steps.into_iter().filter(|(helps, _)| *helps).zip(1..).map(|((_, step), number)| format!("  {number}. {step}"));
-    ["to get further:".to_owned()].into_iter().chain(steps).collect()
+    let steps = steps.into_iter().filter(|(helps, _)| *helps).zip(1..);
+    steps.map(|((_, step), number)| format!("next step {number}: {step}")).collect()
 }
 
 fn joint_text(JointCoverage { earlier_commands, changed_routes, runs, planned_runs }: JointCoverage) -> String {

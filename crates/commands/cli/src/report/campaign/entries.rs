@@ -186,7 +186,11 @@ fn of_broken_call<'a>(group: &FindingGroup<'a>, scenario: &ScenarioResults) -> E
         title: group.title(),
         summary: first.summary.clone(),
         is_brief: first.rule.is_brief(),
-        answer: Answer { messages, ..kept.and_then(|kept| kept.diagnosis.clone()).unwrap_or_default() },
+        answer: Answer {
+            messages,
+            race: first.view.clone(),
+            ..kept.and_then(|kept| kept.diagnosis.clone()).unwrap_or_default()
+        },
         replay: rest.next(),
         ..Entry::default()
     };

@@ -4,7 +4,7 @@ use super::entry::{Content, Entry, Row};
 use super::text::{campaign_verdict, scenario_title, scenario_verdict, verdict_word};
 use super::{calls_page, entries};
 use crate::report::html::{Escaped, THEME};
-use crate::report::run::{answer_page, explanation};
+use crate::report::run::{answer_page, explanation, race_page};
 use crate::report::terminal::{TextStyle, clipped, count, plural, short_duration, without_colours};
 use seedstorm_campaign::campaign::{Results, ScenarioResults, Tally};
 
@@ -81,6 +81,7 @@ fn details(entry: &Entry<'_>, locate: Locate<'_>) -> String {
         let steps = entry.steps.iter().map(|step| format!("<li>{}\n", Escaped(&step.what)));
         html += &format!("<ol>\n{}</ol>\n", steps.collect::<String>());
     }
+    html.extend(entry.answer.race.as_ref().map(race_page::html));
     let mut rows = answer_page::summary(&entry.answer);
     for Row { content, label, text } in entry.replay.iter().chain(&entry.rows) {
         let label = label.trim_end_matches(':');

@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::answer_page::{self, row};
 use super::page::{MAX_PAGE_BYTES, Page};
-use super::{chance_chart, story, verdict};
+use super::{chance_chart, race_page, story, verdict};
 use crate::report::html::{Escaped, THEME, filled};
 use crate::report::restarts;
 use seedstorm_account::difference::{Difference, StoryLine};
@@ -47,9 +47,13 @@ impl AccountPage<'_> {
     fn header(&self, answer: &Answer, page: &Page<'_>) -> String {
         let kind = page.outcome.violation.as_ref().map_or("", |it| verdict::subtitle(&it.evidence));
         let replay = page.save_command.map_or_else(String::new, |save| format!("{save}\n")) + page.replay;
-        let rows =
-            [row("violation", kind), answer_page::summary(answer), row("why", self.why), row("replay it", &replay)];
-        format!("<dl id=\"evidence\">\n{}</dl>\n", rows.concat())
+        let rows = [answer_page::summary(answer), row("why", self.why), row("replay it", &replay)].concat();
+        match &answer.race {
+            Some(view) => {
+                format!("<p>{}</p>\n{}<dl id=\"evidence\">\n{rows}</dl>\n", Escaped(kind), race_page::html(view))
+            }
+            None => format!("<dl id=\"evidence\">\n{}{rows}</dl>\n", row("violation", kind)),
+        }
     }
 
     pub(crate) fn html(&self, page: &Page<'_>) -> String {
@@ -63,7 +67,7 @@ impl AccountPage<'_> {
             kept.extend(entries.iter().copied().chain(story.rows.iter().map(|row| row.failing)).flatten());
             header = self.header(&answer, page);
             parts.push(("story", answer_page::differences(&answer, "h2", &entries)));
-            parts.push(("runs", answer_page::side_by_side(diagnosis, story, &names)));
+            parts.push(("runs", answer_page::side_by_side(diagnosis, story, &names, answer.race.is_some())));
         }
         let facts = json!({
             "names": (0..page.layout.len()).map(|node| names.of(NodeId(node))).collect::<Vec<_>>(),

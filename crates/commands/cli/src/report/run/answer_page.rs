@@ -7,8 +7,8 @@ use seedstorm_campaign::campaign::answer::Answer;
 use seedstorm_campaign::diagnosis::Diagnosis;
 
 use super::excerpt::format_instant;
-use super::first_screen;
 use super::story::{LONG, what, who};
+use super::{first_screen, race};
 use crate::report::html::Escaped;
 use crate::report::terminal::plural;
 
@@ -33,7 +33,7 @@ fn rows(rows: &[(String, String)]) -> String {
 /// The messages, the cause and its effects, as the items of a description list.
 pub(crate) fn summary(answer: &Answer) -> String {
     let (shown, rest) = answer.effects.split_at(answer.effects.len().min(SHOWN_EFFECTS));
-    let html = rows(&answer.messages) + &row("cause", &answer.cause) + &rows(shown);
+    let html = rows(&Vec::from_iter(race::other_rows(answer).cloned())) + &row("cause", &answer.cause) + &rows(shown);
     match rest.len() {
         0 => html,
         more => {
@@ -91,14 +91,18 @@ fn pair(row: &Row, diagnosis: &Diagnosis, names: &NodeNames) -> String {
 }
 
 /// Both runs side by side. All that precedes the place where they part is folded, and so are equal stretches.
-pub(super) fn side_by_side(diagnosis: &Diagnosis, story: &Story, names: &NodeNames) -> String {
+pub(super) fn side_by_side(diagnosis: &Diagnosis, story: &Story, names: &NodeNames, is_race: bool) -> String {
     let Some(passing) = diagnosis.passing.as_ref().filter(|_| !story.rows.is_empty()) else { return String::new() };
     let (rows, parting) = (&story.rows, story.parting.unwrap_or(0));
     let is_visible = |place: usize| {
         let mut near = place.saturating_sub(CONTEXT_ROWS).max(parting)..rows.len().min(place + CONTEXT_ROWS + 1);
         near.any(|it| rows[it].differs || it == parting)
     };
-    let how = if passing.has_same_seeds { "the same seed" } else { "another seed" };
+    let how = match passing.has_same_seeds {
+        _ if is_race => "B after A",
+        true => "the same seed",
+        false => "another seed",
+    };
     let mut html = format!(
         "<h2>Both runs side by side</h2>\n<div id=\"runs\" tabindex=\"0\">\n\
          <div class=\"pair names\"><p>Passing run, with {how}</p><p>Failing run</p></div>\n"

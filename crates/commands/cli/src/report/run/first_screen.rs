@@ -8,6 +8,7 @@ use seedstorm_oracle::label::Label;
 
 use super::abridged::without_padding;
 use super::excerpt::format_instant;
+use super::race;
 use super::story::LOGS;
 use crate::report::terminal::{TextFormat, TextReport, TextStyle, clipped, visible, without_middle, wrapped};
 
@@ -69,7 +70,11 @@ fn difference(line: &AnswerLine, frames: usize, format: TextFormat) -> TextRepor
 
 /// What the list of differences is.
 pub(super) fn heading(answer: &Answer) -> String {
-    let what = if answer.has_passing_run { "What differs from a passing run" } else { "What happened" };
+    let what = match answer.has_passing_run {
+        true if answer.race.is_some() => "What differs from the order A then B",
+        true => "What differs from a passing run",
+        false => "What happened",
+    };
     format!("{what}{}", if answer.is_shrunk { ", in the shrunk scenario" } else { "" })
 }
 
@@ -184,7 +189,7 @@ fn divide(answer: &Answer, height: usize, format: TextFormat) -> [TextReport; 3]
     let rows: Vec<&(String, String)> = answer.messages.iter().chain(&answer.effects).collect();
     // The error that a caller has logged leads to its code, which the differences seldom do.
     let most = if Label::Logged.position_in(&answer.effects).is_some() { LEFT_BY_LOG } else { HEIGHT };
-    // The two columns of a race already show what differs, and its wrong value must follow them.
+    // The two columns of a race of version 0.6 already show what differs, and its wrong value must follow them.
     let most = if Label::Columns.position_in(&answer.messages).is_some() { 0 } else { most };
     let needed = differences(answer, HEIGHT, format).height().min(most);
     let (mut used, mut shown, mut rest) = (0, vec![String::new(); rows.len()], TextReport::new(format));
@@ -237,6 +242,12 @@ pub(crate) fn add_labelled(out: &mut TextReport, (answer, label): (&Answer, &str
     let (mut cause, mut to_copy) = (TextReport::new(format), TextReport::new(format));
     cause.row_in(TextStyle::Warning, label, &answer.cause);
     commands.iter().for_each(|(label, command)| to_copy.row_to_copy(label, command));
+    if let Some(view) = &answer.race {
+        let mut rows = TextReport::new(format);
+        race::other_rows(answer).for_each(|(label, text)| rows.append(&row(label, text, format)));
+        let view = race::text(view, HEIGHT.saturating_sub(out.height() + rows.height() + to_copy.height()), format);
+        return [view, rows, to_copy].iter().for_each(|part| out.append(part));
+    }
     let height = HEIGHT.saturating_sub(out.height() + cause.height() + to_copy.height());
     let [messages, effects, rest] = divide(answer, height, format);
     let height = height.saturating_sub(messages.height() + effects.height());
@@ -262,6 +273,11 @@ pub(crate) fn plain(answer: &Answer) -> String {
     let rows = |rows: &[(String, String)]| -> Vec<String> {
         rows.iter().map(|(label, text)| format!("{label}: {}", without_middle(text, 8 * LONGEST_VALUE))).collect()
     };
+    if let Some(view) = &answer.race {
+        let view = race::text(view, 2 * HEIGHT, TextFormat { width: 120, ..TextFormat::PLAIN }).into_text();
+        let others = rows(&Vec::from_iter(race::other_rows(answer).cloned())).join("\n");
+        return format!("{view}{others}\ncause: {}", answer.cause);
+    }
     let mut lines = rows(&answer.messages);
     lines.extend((!answer.cause.is_empty()).then(|| format!("cause: {}", answer.cause)));
     lines.append(&mut rows(&answer.effects));

@@ -11,6 +11,7 @@ use seedstorm_campaign::campaign::answer::{Answer, failure_title};
 use seedstorm_model::failure::{FAILED_TEST, FailureCause};
 use seedstorm_model::property::{Evidence, Violation};
 use seedstorm_oracle::label::Label;
+use seedstorm_oracle::view::RaceView;
 use seedstorm_suite::Reason;
 
 use super::verdict::with_names;
@@ -29,7 +30,8 @@ pub(crate) fn of_evidence(property: &str, evidence: &Evidence, names: &NodeNames
     if evidence.get(FAILED_TEST).is_some_and(|test| test.contains(": ")) {
         messages.retain(|row| Label::of(row) != Some(Label::LastOutput));
     }
-    Answer { title: failure_title(property, evidence).to_owned(), messages, ..Answer::default() }
+    let (title, race) = (failure_title(property, evidence).to_owned(), RaceView::of(evidence));
+    Answer { title, messages, race, ..Answer::default() }
 }
 
 /// The stored answer of a finding, or else what its evidence says.
