@@ -49,15 +49,20 @@ fn drawn_credentials_are_in_no_output_and_the_race_still_replays() {
         let drawn = drawn(seed).to_string();
         let files = [("accounts.py", include_str!("calls/accounts.py")), ("drawn.json", &drawn), ("unpack.py", UNPACK)];
         let lab = project(&compose, &files);
-        let command = "test --faults races --fail-fast --jobs 1 --verbose --junit j.xml --results results.json --report r.html";
+        let command =
+            "test --faults races --fail-fast --jobs 1 --verbose --junit j.xml --results results.json --report r.html";
         let found = expect_with(&lab, &[("GITHUB_ACTIONS", "true"), ("GITHUB_STEP_SUMMARY", "summary.md")], 1, command);
-        assert_has(&found.out, &["read: SELECT * FROM users", "held: UPDATE users SET", "A then B", "B then A", "writes back"]);
+        assert_has(
+            &found.out,
+            &["read: SELECT * FROM users", "held: UPDATE users SET", "A then B", "B then A", "writes back"],
+        );
 
         let reproducer = calls(&lab)["findings"][0]["reproducer"].as_str().unwrap().to_owned();
         let replayed = expect(&lab, 1, &format!("replay {reproducer} --verbose --trace trace.jsonl"));
         assert_has(&replayed.out, &["Replayed exactly"]);
         let entries = shell(&lab, "python3 unpack.py");
-        assert_has(&entries, &["PATCH /users/7?", "<hidden>"]);
+        assert_has(&entries, &["PATCH /users/7?", "UPDATE users SET", "<hidden>"]);
+        assert!(!entries.contains("PRI"), "the reading of the rows is no part of the account");
         for text in [found.out, found.err, replayed.out, replayed.err, entries] {
             let leak = text.find(MARK).map(|at| String::from_utf8_lossy(&text.as_bytes()[at.saturating_sub(80)..]));
             assert_eq!(leak.map(|it| format!("{it:.160}")), None, "{drawn}");

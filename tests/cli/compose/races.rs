@@ -19,7 +19,8 @@ fn without_rows_a_lost_update_shows_in_the_answers_and_can_be_kept_or_accepted()
     }
     let lab = with_store("counts");
     let report = expect(&lab, 1, &format!("{} --fail-fast --jobs 1", TEST.replace(" --no-shrink", ""))).out;
-    let shown = ["A: PUT /counts/# | B: PUT /counts/#", "body.count of GET /counts/# together 200, 200 1 in turn 200, 200 2"];
+    let shown =
+        ["A: PUT /counts/# | B: PUT /counts/#", "body.count of GET /counts/# together 200, 200 1 in turn 200, 200 2"];
     assert_has(&report, &shown);
     assert_has(&report, &["judged by the answers to the GETs", "1 pair of requests raced", "one atomic operation"]);
     std::fs::create_dir(lab.path("kept")).unwrap();
@@ -86,7 +87,10 @@ fn races_retries_slow_commits_and_deployments_show_in_postgres() {
     let report = expect(&lab, 1, TEST).out;
     let expected = ["lost_update PUT /stocks/#", "stuck_retry PUT /teams/#", "race_error PUT /teams/#"];
     assert_eq!(findings(&lab)[..3], expected, "{report}");
-    assert_has(&report, &[r#"Stock; "all".left of row 1"#, "together 200, 200 49", "the number of rows in owners is 0"]);
+    assert_has(
+        &report,
+        &[r#"Stock; "all".left of row 1"#, "together 200, 200 49", "the number of rows in owners is 0"],
+    );
     let all = calls(&lab)["findings"].take();
     for shard in 1..=2 {
         let command = format!("{} --shard {shard}/2", TEST.replace("results.json", &format!("{shard}.json")));

@@ -31,6 +31,8 @@ const HEADER: usize = 8;
 pub(crate) struct Known {
     routes: Routes,
     pub(crate) credentials: Credentials,
+    /// When an SQL server has first answered a query that no program has sent.
+    pub(crate) unasked_answer: Option<Time>,
 }
 
 /// One direction of a connection.
@@ -69,6 +71,8 @@ struct Connection {
     open: BTreeMap<u64, EntryId>,
     /// The highest number of a request so far.
     last_request: Option<u64>,
+    /// Whether the client has sent bytes since the last complete request.
+    has_sent_more: bool,
     /// The requests whose responses have arrived after the client's FIN, each with the time of that. The client has
     /// read them, unless it answers with a reset.
     late: Vec<(EntryId, Time)>,
@@ -144,6 +148,16 @@ impl Connection {
         *self.summary.insert(timeline.add(entry))
     }
 
+    /// Whether these bytes of an SQL server answer something that its client has not sent.
+    fn is_unasked_answer(&self, bytes: &[u8]) -> bool {
+        let is_answer = match self.decoder.protocol() {
+            // It also sends notifications and fatal errors, and answers a `Flush` before the request is complete.
+            Some(Protocol::Postgres) => !matches!(bytes, [b'A' | b'E', ..]) && !self.has_sent_more,
+            other => other == Some(Protocol::Mysql),
+        };
+        is_answer && self.open.is_empty() && self.last_request.is_some()
+    }
+
     fn send_data(
         &mut self,
         (at, side): (Time, Side),
@@ -151,6 +165,10 @@ impl Connection {
         known: &mut Known,
         timeline: &mut Timeline,
     ) {
+        if side == Side::Server && self.is_unasked_answer(bytes) {
+            known.unasked_answer.get_or_insert(at);
+        }
+        self.has_sent_more |= side == Side::Client;
         let messages = self.decoder.push(side, bytes);
         if self.decoder.protocol() == Some(Protocol::Http1) {
             known.credentials.learn_from_head(bytes);
@@ -208,6 +226,7 @@ impl Connection {
             return None;
         }
         self.last_request = self.last_request.max(Some(request.id));
+        self.has_sent_more &= !request.is_complete;
         let protocol = self.decoder.protocol();
         if is_new {
             self.open.insert(request.id, timeline.add(self.entry(Kind::Request, (at, Side::Client), String::new())));
@@ -252,7 +271,7 @@ impl Connection {
                 (Side::Server, id)
             }
             Message::Response(pushed) if pushed.is_complete => {
-                let text = clipped(pushed.to_string(), LONGEST);
+                let text = clipped(known.credentials.hide_in_response(pushed).to_string(), LONGEST);
                 (Side::Server, timeline.add(self.entry(Kind::Request, (at, Side::Server), text)))
             }
             Message::Response(_) => return,
@@ -423,6 +442,7 @@ impl Connections {
             summary,
             open,
             last_request,
+            has_sent_more: false,
             late,
             is_accepted,
             ending,

@@ -301,6 +301,14 @@ impl Recorder {
         self.timeline.remove_holds(&self.tests.nodes());
     }
 
+    /// Ends the recording of a run in which seedstorm has read tables through a connection of the application. That is
+    /// not the application's doing either, and the rows may have credentials.
+    pub fn remove_reading(&mut self) {
+        if let Some(at) = self.connections.known.unasked_answer {
+            self.timeline.remove_from(at, &self.tests.nodes());
+        }
+    }
+
     /// The account of a run that was given the first plan, and has carried it out as the second one.
     #[must_use]
     pub fn finish_run(mut self, [given, executed]: [&FaultPlan; 2], names: &NodeNames) -> Account {

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use seedstorm_base::ids::NodeSet;
+use seedstorm_base::time::Time;
 
 use crate::entry::{Account, Entry, Kind};
 
@@ -60,6 +61,16 @@ impl Timeline {
             }
             exchange.arrived.is_some()
         });
+    }
+
+    /// Removes the entries from this instant on. If one of these nodes has just sent a request only to make a service
+    /// connect, they are removed from that on.
+    pub(crate) fn remove_from(&mut self, at: Time, testers: &NodeSet) {
+        let is_of_tester = |it: &&Entry| it.kind == Kind::Request && it.node.is_some_and(|node| testers.contains(node));
+        let last = self.entries.values().filter(is_of_tester).max_by_key(|entry| entry.at);
+        let is_open = |it: &&Entry| it.exchange.as_ref().is_some_and(|it| it.response.is_none() && it.ending.is_none());
+        let from = last.filter(is_open).map_or(at, |entry| entry.at.min(at));
+        self.entries.retain(|_, entry| entry.at < from || entry.kind == Kind::Fault);
     }
 
     pub(crate) fn finish(self) -> Account {

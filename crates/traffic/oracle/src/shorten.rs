@@ -62,7 +62,8 @@ fn clauses(text: &str) -> Vec<String> {
             let is_head = last.ends_with("SELECT")
                 || last.ends_with(" SET")
                 || last.starts_with("INSERT") && word.starts_with('(');
-            !is_head && !last.ends_with([',', ';']) && !CLAUSES.split(' ').any(|it| it == word)
+            let is_expression = last.ends_with(" =") && (word == "CASE" || word.contains('('));
+            !is_head && !is_expression && !last.ends_with([',', ';']) && !CLAUSES.split(' ').any(|it| it == word)
         };
         match parts.last_mut().filter(goes_on) {
             Some(last) => *last += &format!(" {word}"),
@@ -153,6 +154,8 @@ mod tests {
         assert_eq!(short(update, 36), "UPDATE cards SET … is_done = ?, …");
         assert_eq!(short(select, 50), "SELECT … FROM cards WHERE board = ? … FOR UPDATE");
         assert_eq!(short(insert, 40), "INSERT INTO cards (board, … is_done, …");
+        let computed = "UPDATE cards SET is_done = CASE WHEN (a + ? >= ?) THEN a ELSE ? END WHERE id = ?";
+        assert_eq!(short(computed, 45), "UPDATE cards SET is_done = … WHERE id = ?");
         for most in 1..100 {
             assert!([update, select, insert, &"é".repeat(200)].iter().all(|text| length(&short(text, most)) <= most));
         }

@@ -20,6 +20,7 @@ use seedstorm_model::failure::FailureCause;
 use seedstorm_model::fault::{Fault, FaultPlan};
 use seedstorm_model::orchestrator::AssertionKind;
 use seedstorm_oracle::experiment::Experiment;
+use seedstorm_oracle::script::Reading;
 
 use super::DiagnosisError;
 use super::confirmation::{Check, Verdict};
@@ -64,8 +65,13 @@ pub(super) fn record(
     if result.interrupted {
         return Err(DiagnosisError::Interrupted);
     }
-    if scenario.protocol == PROTOCOL && stored::read(&scenario.params).is_ok_and(|it| it.stepping.is_some()) {
+    let settings = (scenario.protocol == PROTOCOL).then(|| stored::read(&scenario.params).ok()).flatten();
+    if let Some(stepping) = settings.and_then(|it| it.stepping) {
         recorder.borrow_mut().remove_holds();
+        let script = stepping.experiment.as_ref().and_then(Experiment::script);
+        if script.is_some_and(|script| matches!(script.reading, Reading::Rows { .. })) {
+            recorder.borrow_mut().remove_reading();
+        }
     }
     let mut account = recorder.take().finish_run([plan, &result.outcome.plan], &runner.node_names(scenario));
     account.add_delays(&result.outcome.delays, plan);

@@ -185,6 +185,7 @@ fn of_broken_call<'a>(group: &FindingGroup<'a>, scenario: &ScenarioResults) -> E
         subject: Subject::Route(&first.route),
         title: group.title(),
         summary: first.summary.clone(),
+        subtitle: if first.view.is_some() { first.summary.clone() } else { String::new() },
         is_brief: first.rule.is_brief(),
         answer: Answer {
             messages,

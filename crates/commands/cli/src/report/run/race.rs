@@ -13,6 +13,8 @@ const WIDEST_LANE: usize = 70;
 const FEWEST_LINES: usize = 8;
 /// The indentation of the later lines of a call.
 const HANGING: &str = "  ";
+/// No line ends within this, because it has the second form while a call is wrapped.
+const COMPARISON: [&str; 2] = [" = ?", "\u{a0}=\u{a0}?"];
 
 /// The messages of an answer without those that its view of a race shows.
 pub(crate) fn other_rows(answer: &Answer) -> impl Iterator<Item = &(String, String)> {
@@ -29,10 +31,17 @@ fn call_lines(view: &RaceView, call: &RaceCall, width: usize, height: usize) -> 
         _ => "",
     };
     let room = if height == 1 { width } else { width - HANGING.len() };
-    let lines = |most| wrapped(&format!("{mark}{}", shorten::statement(&call.text, &view.columns, most)), room);
+    let lines = |most| {
+        let text = format!("{mark}{}", shorten::statement(&call.text, &view.columns, most));
+        wrapped(&text.replace(COMPARISON[0], COMPARISON[1]), room)
+    };
     let fitting = (1..=room * height).rev().map(lines).find(|lines| lines.len() <= height).unwrap_or_default();
     let line = |(index, line): (usize, String)| {
-        format!("{}{}", if index > 0 { HANGING } else { "" }, shorten::middle(&line, room))
+        format!(
+            "{}{}",
+            if index > 0 { HANGING } else { "" },
+            shorten::middle(&line.replace(COMPARISON[1], COMPARISON[0]), room)
+        )
     };
     fitting.into_iter().enumerate().map(line).collect()
 }
@@ -97,13 +106,14 @@ fn width_of(column: &[String]) -> usize {
 fn results(view: &RaceView, format: TextFormat) -> TextReport {
     let mut out = TextReport::new(format);
     let answers = view.results.iter().map(|result| visible(&result.answers.join(", ")).into_owned());
-    let mut columns = vec![Vec::from_iter(["A, B".to_owned()].into_iter().chain(answers))];
+    let mut columns = vec![Vec::from_iter(["answers".to_owned()].into_iter().chain(answers))];
     let count = view.subjects.len().min(2);
     let room = out.room().saturating_sub(width_of(&columns[0]) + 2 * count).max(NARROWEST_LANE);
-    let share = |subject: usize| width_of(&column(view, subject, room / count));
+    // The first subject gets what the second does not need of its half.
+    let mut of_other = if count == 2 { width_of(&column(view, 1, room / 2)) } else { 0 };
     for subject in 0..count {
-        let of_other = if count == 2 { share(1 - subject) } else { 0 };
         columns.push(column(view, subject, room - of_other));
+        of_other = width_of(&columns[subject + 1]);
     }
     let names = ["result"].into_iter().chain(view.results.iter().map(|result| result.sent.name()));
     for (row, name) in names.enumerate() {
@@ -163,8 +173,21 @@ mod tests {
     #[test]
     fn the_lanes_keep_the_read_the_held_statement_and_the_damaged_column() {
         let expected = "  A: PUT /…/projects/#/boards/#/cards/# | B: PUT /…/projects/#/boards/#/lists/#
+  read: SELECT boards.id,               |
+    boards.name, boards.owner FROM      |
+    boards WHERE boards.id = ?          |
+                                        | UPDATE boards SET is_deleted = ?
+                                        |   WHERE id = ?
+  held: UPDATE cards SET                |
+    updated_at = ?, name = ?, …         |
+    is_done = ?, … WHERE id = ?         |
+  (21 calls not shown)                  |
+  result       answers   boards.done of row 1  cards.is_done of row 1
+  together     200, 200  0                     true
+  A then B     200, 200  1                     true
+  B then A     404, 200  0                     false
 ";
-        assert_eq!(text(&view(UPDATE, "true", 20), 15, TextFormat::PLAIN).into_text(), expected);
+        assert_eq!(text(&view(UPDATE, "true", 20), 14, TextFormat::PLAIN).into_text(), expected);
     }
 
     #[test]
