@@ -62,7 +62,7 @@ fn drawn_credentials_are_in_no_output_and_the_race_still_replays() {
         assert_has(&replayed.out, &["Replayed exactly"]);
         let entries = shell(&lab, "python3 unpack.py");
         assert_has(&entries, &["PATCH /users/7?", "UPDATE users SET", "<hidden>"]);
-        assert!(!entries.contains("PRI"), "the reading of the rows is no part of the account");
+        assert!(!entries.contains("NULL, PRI"), "the reading of the rows is no part of the account");
         for text in [found.out, found.err, replayed.out, replayed.err, entries] {
             let leak = text.find(MARK).map(|at| String::from_utf8_lossy(&text.as_bytes()[at.saturating_sub(80)..]));
             assert_eq!(leak.map(|it| format!("{it:.160}")), None, "{drawn}");

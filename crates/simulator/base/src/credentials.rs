@@ -1,27 +1,47 @@
 //! Finds the credentials in requests, answers and logs, by the names under which they stand.
 
+mod known;
+
 use std::ops::Range;
 
 use crate::secret_names::{is_distinctive, is_flag, is_plain_key, is_secret_name};
+pub use known::Known;
 
 /// What stands for a credential.
 pub const HIDDEN: &str = "<hidden>";
 
+/// Whether a value is a date, as in the column `password_changed_at`.
+fn is_date(value: &str) -> bool {
+    value.bytes().take(10).map(|byte| if byte.is_ascii_digit() { b'0' } else { byte }).eq(*b"0000-00-00")
+}
+
+/// Whether a number under the name of a secret is one. `tokens` and `token_expires_at` count something, and a short
+/// `token` usually orders the holders of a lock.
+fn is_secret_number(name: &str, number: &str) -> bool {
+    const LONGEST_COUNTER: usize = 5;
+    let name = name.to_ascii_lowercase();
+    let last = name.rsplit(|char: char| !char.is_ascii_alphabetic()).find(|word| !word.is_empty()).unwrap_or_default();
+    let is_plural = last.ends_with('s') && !last.ends_with("pass");
+    is_secret_name(last)
+        && !is_plural
+        && (number.len() > LONGEST_COUNTER || last.contains("pass") || last.contains("pw"))
+}
+
 /// Whether a parameter, a member, a header or a column with this name has a credential as its value.
 #[must_use]
 pub fn is_credential(name: &str, value: &str) -> bool {
-    // A column such as `tokens` may count something.
-    const LONGEST_AMOUNT: usize = 5;
     // Stores call their keys so, but Django's REST framework also does its tokens.
     const SHORTEST_RANDOM_KEY: usize = 16;
-    let is_amount = value.len() <= LONGEST_AMOUNT && value.parse::<f64>().is_ok();
     let is_empty = is_flag(value) || ["null", "None", "NULL"].contains(&value) || value.starts_with("<hidden");
-    if is_amount || is_empty || !is_secret_name(name) || name.to_ascii_lowercase().contains("idempoten") {
+    if is_empty || is_date(value) || !is_secret_name(name) || name.to_ascii_lowercase().contains("idempoten") {
         return false;
     }
-    let looks_random =
-        value.len() >= SHORTEST_RANDOM_KEY || is_distinctive(value) && value.contains(char::is_uppercase);
-    looks_random || !is_plain_key(name.trim_end_matches(|char: char| char.is_ascii_digit() || char == 's'))
+    if is_plain_key(name.trim_end_matches(|char: char| char.is_ascii_digit() || char == 's')) {
+        let looks_random =
+            value.len() >= SHORTEST_RANDOM_KEY || is_distinctive(value) && value.contains(char::is_uppercase);
+        return looks_random && !value.contains([':', '/']);
+    }
+    !value.bytes().all(|byte| byte.is_ascii_digit() || b"-.".contains(&byte)) || is_secret_number(name, value)
 }
 
 fn is_in_name(byte: u8) -> bool {
@@ -169,11 +189,13 @@ mod tests {
 
     #[test]
     fn flags_amounts_keys_and_sentences_stay() {
-        let json = r#"{"key": "user:42", "tokens": 50, "auth": false, "token": null, "idempotency_key": "Ab12cd34"}"#;
+        let json =
+            r#"{"key": "user:42:profile:main", "tokens": 5000000, "token_used_at": "2026-01-01", "token": null}"#;
         for text in [json, "--- PASS: TestLogin", "token: expired", "GET /kv?key=k1", "password_file=/a", "a == key"] {
             assert_eq!(hide(text), text);
         }
-        assert!(is_credential("key", "9944b09199c62bcf9418ad846dd0e4bb"));
+        assert!(is_credential("key", "9944b09199c62bcf9418ad846dd0e4bb") && is_credential("password", "1234"));
+        assert!(!is_credential("Idempotency-Key", "Ab12cd34") && !is_credential("token_expires_at", "1767225665"));
         assert_eq!(["X-Jwt: a.b", "Host: a", "GET /token: a"].map(in_header), [Some("a.b"), None, None]);
     }
 

@@ -171,7 +171,7 @@ impl Connection {
         self.has_sent_more |= side == Side::Client;
         let messages = self.decoder.push(side, bytes);
         if self.decoder.protocol() == Some(Protocol::Http1) {
-            known.credentials.learn_from_head(bytes);
+            known.credentials.0.add_from_head(bytes);
         }
         // A short text may be too little to rule out the known protocols.
         let is_short_text = self.decoder.protocol().is_none() && is_text(bytes);

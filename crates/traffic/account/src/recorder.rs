@@ -336,7 +336,7 @@ impl Recorder {
         let mut account = Account { tests: self.tests.finish(), ..self.timeline.finish() };
         for entry in &mut account.entries {
             for text in entry.details.iter_mut().chain([&mut entry.text, &mut entry.outcome]) {
-                *text = self.connections.known.credentials.hide(text);
+                *text = self.connections.known.credentials.0.hide(text);
             }
         }
         account

@@ -204,15 +204,17 @@ impl<'a> Comparison<'a> {
         self.experiment.with_script(Script { expected, ..script.clone() })
     }
 
-    /// Whether the second request of a race has waited in the database until the held call was over.
+    /// Whether the second request of a race has only read, and has then waited in the database for the held call.
     #[must_use]
     pub fn has_met_lock(self) -> bool {
-        let is_held = |call: &&StepCall| self.record.strikes.first.as_ref().is_some_and(|it| it.id == call.seen.id);
-        let Some(held) = self.step.activity.calls.iter().find(is_held) else { return false };
+        let calls = || self.step.activity.calls.iter();
+        let held = calls().find(|call| self.record.strikes.first.as_ref().is_some_and(|it| it.id == call.seen.id));
+        let Some(held) = held else { return false };
         let is_of_second = |call: &&StepCall| self.record.senders.of_calls.get(&call.seen.id) == Some(&1);
-        let first_later =
-            self.step.activity.calls.iter().filter(|it| it.ended > held.ended).min_by_key(|it| it.seen.id);
+        let is_read = |call: &StepCall| call.seen.call.kind <= CallKind::Read && !call.is_opaque;
+        let first_later = calls().filter(|it| it.ended > held.ended).min_by_key(|it| it.seen.id);
         first_later.filter(is_of_second).is_some_and(|call| call.seen.callee == held.seen.callee)
+            && calls().filter(is_of_second).filter(|it| it.ended <= held.ended).all(is_read)
     }
 
     /// The fault in a few words, such as `db is unreachable from api`.

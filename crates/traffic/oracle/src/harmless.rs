@@ -85,7 +85,7 @@ pub(crate) fn is_position(column: &str) -> bool {
 pub(crate) fn is_log(table: &str) -> bool {
     let name = table.to_ascii_lowercase();
     ["activit", "audit", "changelog", "histor"].iter().any(|it| name.contains(it))
-        || has_word(table, "changes events journal log logs trail")
+        || has_word(table, "changes events journal log logs snapshot snapshots trail")
 }
 
 /// Whether a call only publishes a message, or asks for a token.

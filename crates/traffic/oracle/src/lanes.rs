@@ -21,7 +21,9 @@ pub(crate) struct Lanes<'a> {
     held: Option<&'a StepCall>,
     /// The read of A that B has made outdated.
     pub(crate) read: Option<&'a StepCall>,
-    /// The damaged tables, and those of that read.
+    /// A later such read, of a table that is not damaged.
+    pub(crate) later_read: Option<&'a StepCall>,
+    /// The damaged tables, and those of these reads.
     contested: BTreeSet<String>,
 }
 
@@ -39,7 +41,7 @@ pub(crate) fn named_by(call: &StepCall) -> BTreeSet<String> {
     if is_sql(call) {
         return call.tables.iter().map(|it| key_of(&it.table)).collect();
     }
-    call.seen.call.shape.split(' ').skip(1).take(1).map(str::to_owned).collect()
+    call.seen.call.shape.split(' ').skip(1).take(1).map(|it| it.trim_end_matches("/#").to_owned()).collect()
 }
 
 /// Those that it may have changed.
@@ -58,9 +60,12 @@ impl<'a> Lanes<'a> {
         let is_work = |call: &&StepCall| call.seen.call.kind != CallKind::Setup;
         let calls = Vec::from_iter(run.step.activity.calls.iter().filter(is_work).filter_map(with_sender));
         let held = calls.iter().map(|it| it.1).find(|call| Some(call.seen.id) == held);
-        let mut lanes = Self { calls, held, read: None, contested: damaged };
-        lanes.read = lanes.outdated_read();
-        lanes.contested.extend(lanes.read.into_iter().flat_map(named_by));
+        let mut lanes = Self { calls, held, read: None, later_read: None, contested: damaged };
+        let reads = lanes.outdated_reads();
+        let of_damaged = reads.iter().rfind(|call| !named_by(call).is_disjoint(&lanes.contested));
+        lanes.read = of_damaged.or(reads.last()).copied();
+        lanes.later_read = reads.last().copied().filter(|last| lanes.read.is_some_and(|it| it.seen.id < last.seen.id));
+        lanes.contested.extend(lanes.read.into_iter().chain(lanes.later_read).flat_map(named_by));
         lanes
     }
 
@@ -73,16 +78,13 @@ impl<'a> Lanes<'a> {
         self.of_request(false).filter(|call| self.held.is_some_and(|held| call.seen.id >= held.seen.id))
     }
 
-    /// The last read before the hold of something that B changes. One of a damaged table is preferred.
-    fn outdated_read(&self) -> Option<&'a StepCall> {
-        let (held, changed) = (self.held?, BTreeSet::from_iter(self.of_request(true).flat_map(changed_by)));
-        let is_outdated = |call: &&StepCall| {
-            call.seen.id < held.seen.id
-                && call.seen.call.kind == CallKind::Read
-                && !named_by(call).is_disjoint(&changed)
-        };
-        let reads = self.of_request(false).filter(is_outdated);
-        reads.max_by_key(|call| (!named_by(call).is_disjoint(&self.contested), call.seen.id))
+    /// The reads of A before the hold, of something that B changes.
+    fn outdated_reads(&self) -> Vec<&'a StepCall> {
+        let changed: BTreeSet<String> = self.of_request(true).flat_map(changed_by).collect();
+        let is_earlier = |call: &&StepCall| self.held.is_some_and(|held| call.seen.id < held.seen.id);
+        let is_outdated =
+            |call: &&StepCall| call.seen.call.kind == CallKind::Read && !named_by(call).is_disjoint(&changed);
+        self.of_request(false).filter(is_earlier).filter(is_outdated).collect()
     }
 
     fn role(&self, call: &StepCall) -> Role {
@@ -90,7 +92,7 @@ impl<'a> Lanes<'a> {
         let is_contested = !named_by(call).is_disjoint(&self.contested);
         match call.seen.call.kind {
             _ if is(self.held) => Role::Held,
-            _ if is(self.read) => Role::Outdated,
+            _ if is(self.read) || is(self.later_read) => Role::Outdated,
             CallKind::Commit if call.tables.is_empty() => Role::Commit,
             kind if is_mutating(kind) && is_contested => Role::Conflict,
             kind if is_mutating(kind) || is_contested => Role::Related,

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use seedstorm_base::credentials::Known;
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_proxy::{CallId, SeenCall};
@@ -202,6 +203,8 @@ pub struct Record {
     pub(crate) has_hurried: bool,
     pub(crate) strikes: Strikes,
     pub(crate) senders: Senders,
+    /// The credentials in the requests of the tests and in their answers, since the run has begun.
+    pub(crate) credentials: Arc<Known>,
     /// The services that the experiment has restarted.
     pub(crate) restarted: Vec<NodeId>,
 

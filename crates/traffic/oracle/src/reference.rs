@@ -243,6 +243,12 @@ impl Reference {
         distinct(step.activity.calls.iter().filter(adds_to_log).map(|call| &call.seen.call.shape))
     }
 
+    /// What its run has shown.
+    #[must_use]
+    pub fn record(&self) -> &Record {
+        &self.record
+    }
+
     pub(crate) fn usual(&self, index: usize) -> Usual {
         let step = &self.record.steps[index];
         let pushing = self.of_same_tests(index).take(if self.is_in_process() { usize::MAX } else { 1 });

@@ -18,7 +18,6 @@ mod wrong_status;
 
 use std::sync::Arc;
 
-use seedstorm_base::credentials;
 use seedstorm_model::failure::FailureCause;
 use seedstorm_model::property::{Evidence, Violation};
 
@@ -75,7 +74,7 @@ pub fn judge(run: Comparison<'_>) -> Vec<Objection> {
         }
     };
     all.extend(rules.iter().filter_map(|check| check(run)));
-    all
+    all.into_iter().map(|objection| objection.without_credentials(run)).collect()
 }
 
 /// Such as `orders.total of row 7`.
@@ -142,7 +141,17 @@ impl Objection {
         let mut objection =
             Self::new(Rule::ProgramFailure, run, &evidence.kind).variant(property.clone()).line("failure", failure);
         objection.finding.details.extend(evidence.details().cloned());
-        objection
+        objection.without_credentials(run)
+    }
+
+    /// The message of a test or the log of a service may quote a request.
+    fn without_credentials(mut self, run: Comparison<'_>) -> Self {
+        let CallFinding { details, variant, view, .. } = &mut self.finding;
+        let values = view.iter_mut().flat_map(|view| &mut view.results).flat_map(|result| &mut result.values);
+        for text in details.iter_mut().map(|(_, text)| text).chain(values).chain([variant]) {
+            *text = run.record.credentials.hide(text);
+        }
+        self
     }
 
     /// The evidence of a run that fails because of it.
@@ -158,9 +167,8 @@ impl Objection {
         self
     }
 
-    /// The message of a test or the log of a service may quote a request.
-    fn line(mut self, label: &str, text: impl AsRef<str>) -> Self {
-        self.finding.details.push((label.to_owned(), credentials::hide(text.as_ref())));
+    fn line(mut self, label: &str, text: String) -> Self {
+        self.finding.details.push((label.to_owned(), text));
         self
     }
 

@@ -12,7 +12,7 @@ use crate::harmless::is_revision;
 use crate::success::Said;
 
 /// The most bytes of a request that is kept.
-const LONGEST_REQUEST: usize = 16 << 10;
+pub(crate) const LONGEST_REQUEST: usize = 16 << 10;
 /// The parts of the names of headers that identify the client.
 const CREDENTIALS: [&str; 9] = ["auth", "cookie", "csrf", "key", "secret", "session", "signature", "token", "xsrf"];
 

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-use seedstorm_base::credentials;
+use seedstorm_base::credentials::HIDDEN;
 use seedstorm_model::fault::request::RequestFault;
 use seedstorm_wire::{CallKind, Pattern};
 
@@ -144,13 +144,18 @@ fn find(reference: &Reference, stored: &Experiment, fault: &RequestFault) -> Res
 
 /// Replaces a stored request with the nearest one to its route, because the tests may use other identifiers now.
 fn renew(reference: &Reference, index: usize, stored: &mut Request) {
-    let has_same_body = |text: &Request| text.body == stored.body || credentials::hide(&text.body) == stored.body;
+    let has_same_body =
+        |text: &Request| text.body == stored.body || reference.record.credentials.hide(&text.body) == stored.body;
     // The test may expect the other request of a pair to be refused.
     let is_usable = |step: &Step| step.has_succeeded() || step.text.as_deref().is_some_and(has_same_body);
     let steps = reference.record.steps.iter().enumerate().filter(|(other, step)| *other != index && is_usable(step));
     let texts =
         steps.filter_map(|(other, step)| Some((other, step.text.as_deref().filter(|it| it.route == stored.route)?)));
-    let nearest = texts.min_by_key(|(other, text)| (!has_same_body(text), *other < index, other.abs_diff(index)));
+    // A request with a wrong password looks like the stored one too.
+    let is_lookalike = |other: usize| stored.body.contains(HIDDEN) && !reference.record.steps[other].has_succeeded();
+    let nearest = texts.min_by_key(|(other, text)| {
+        (!has_same_body(text), is_lookalike(*other), *other < index, other.abs_diff(index))
+    });
     if let Some((_, text)) = nearest {
         let own = reference.record.steps[index].text.as_deref();
         // Two requests that have concerned different records must go on doing so.

@@ -81,6 +81,12 @@ fn checks_first(step: &Step, key: &str) -> bool {
     uses.next().is_some_and(|first| first.write != Some(WriteKind::Insert))
 }
 
+/// Whether a step writes elsewhere before it uses a table.
+fn writes_before(step: &Step, key: &str) -> bool {
+    let uses = foreground(step).flat_map(|call| &call.tables);
+    uses.take_while(|used| key_of(&used.table) != key).any(|used| used.write.is_some())
+}
+
 impl Tables {
     pub(crate) fn new(record: &Record) -> Self {
         let mut tables = Self::default();
@@ -152,11 +158,12 @@ impl Tables {
         let key = key_of(table);
         let uses = self.uses.get(&key);
         let is_shared = uses.is_some_and(|it| it.inserting_routes.len() >= ROUTES_OF_LOG);
-        let is_removal = steps.iter().all(|step| step.is_delete());
+        let (is_removal, is_named) = (steps.iter().all(|step| step.is_delete()), harmless::is_log(&table.name));
         let notes_removal = is_removal && !uses.is_some_and(|it| it.is_shown);
-        let is_checked = steps.iter().any(|step| checks_first(step, &key));
-        // Flagr reads the previous snapshot of a flag before it adds one.
-        is_shared && is_removal || (is_shared || notes_removal || harmless::is_log(&table.name)) && !is_checked
+        // After it has deleted a segment, Flagr reads the previous snapshot of its flag, and adds one.
+        let is_checked =
+            |step: &&Step| checks_first(step, &key) && !(is_removal && is_named && writes_before(step, &key));
+        (is_shared || notes_removal || is_named) && !steps.iter().any(is_checked)
     }
 
     fn compared(&self, steps: &[&Step], table: &Table) -> ComparedTable {
@@ -234,13 +241,14 @@ mod tests {
     }
 
     #[test]
-    fn a_removal_may_read_the_log_that_many_routes_share() {
-        let is_log = |method: &str, routes: usize| {
-            let request = |n| format!("{method} /a{n} -> 200; api>db SELECT FROM copies; api>db INSERT INTO copies;");
-            let reference = reference(&String::from_iter((0..routes).map(request)));
-            !reference.usual(0).logs.is_empty()
+    fn a_removal_may_read_its_log_once_it_has_written() {
+        let is_log = |first: &str, table: &str| {
+            let run = format!("{first}; api>db SELECT FROM {table}; api>db INSERT INTO {table}");
+            !reference(&run).usual(0).logs.is_empty()
         };
-        assert_eq!([is_log("DELETE", 5), is_log("DELETE", 4), is_log("POST", 5)], [true, false, false]);
+        let removal = "DELETE /a -> 200; api>db UPDATE a";
+        assert!(is_log(removal, "snapshots") && !is_log(removal, "ledger") && !is_log("DELETE /a -> 200", "snapshots"));
+        assert!(!is_log("POST /a -> 200; api>db UPDATE a", "snapshots"));
     }
 
     #[test]

@@ -23,14 +23,15 @@ impl Request {
 }
 
 impl Experiment {
-    /// Replaces the credentials in its requests with placeholders.
-    pub fn withhold_credentials(&mut self) {
+    /// Replaces the credentials in its requests with placeholders. Those that a run has shown need no name.
+    pub fn withhold_credentials(&mut self, record: &Record) {
+        let known = &record.credentials;
         for request in self.other_requests() {
-            (request.line, request.body) = (credentials::hide(&request.line), credentials::hide(&request.body));
+            (request.line, request.body) = (known.hide(&request.line), known.hide(&request.body));
             for line in &mut request.headers {
                 *line = match credentials::in_header(line).and(line.split_once(':')) {
                     Some((name, _)) => format!("{name}: {HIDDEN}"),
-                    None => credentials::hide(line),
+                    None => known.hide(line),
                 };
             }
         }
@@ -47,8 +48,12 @@ impl Experiment {
         for request in self.other_requests().filter(|it| it.is_withheld()) {
             if let Some(original) = request.original(record) {
                 // A pair may have given it other identifiers and preconditions.
-                let line = original.line.replacen(original.path(), request.path(), 1);
-                *request = Request { line, ..original.clone() }.with_preconditions_of(request);
+                let words = request.path().split('/').zip(original.path().split('/'));
+                let words = words.map(|(own, theirs)| if own.contains(HIDDEN) { theirs } else { own });
+                let path = Vec::from_iter(words).join("/");
+                let [own, line] = [&*request, original].map(|it| it.line.replacen(it.path(), &path, 1));
+                let own = Request { line: own, ..request.clone() };
+                *request = Request { line, ..original.clone() }.with_preconditions_of(&own);
             }
         }
     }
@@ -81,7 +86,7 @@ mod tests {
     fn a_stored_request_gets_its_credentials_back_and_keeps_what_its_pair_has_changed() {
         let request = |id: u32, version: u32| {
             let text = format!(
-                "PUT /a/{id}?token=Query1 HTTP/1.1\r\nX-Jwt: Header2\r\nIf-Match: {version}\r\n\r\n\
+                "PUT /a/{id}/Path0-xyz?token=Query1 HTTP/1.1\r\nX-Jwt: Header2\r\nIf-Match: {version}\r\n\r\n\
                  {{\"version\": {version}, \"password\": \"Body3\\u00e9\"}}"
             );
             Request { recorded: Some(2), ..Request::parse(&"PUT /a/#".into(), text.as_bytes()).unwrap() }
@@ -93,9 +98,10 @@ mod tests {
         let sent = Case::new("PUT /a -> 200", "PUT /a -> 200").experiment.with_script(script);
 
         let mut stored = sent.clone();
-        stored.withhold_credentials();
+        std::sync::Arc::make_mut(&mut reference.credentials).add("Path0-xyz");
+        stored.withhold_credentials(&reference);
         let text = serde_json::to_string(&stored).unwrap();
-        assert!(["Query1", "Header2", "Body3"].iter().all(|it| !text.contains(it)), "{text}");
+        assert!(["Path0", "Query1", "Header2", "Body3"].iter().all(|it| !text.contains(it)), "{text}");
         assert!(stored.withheld().are_in(&reference) && !stored.withheld().are_in(&record("PUT /a/# -> 200")));
         stored.restore_credentials(&reference);
         assert!(stored == sent && sent.withheld().is_empty());

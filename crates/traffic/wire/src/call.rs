@@ -67,7 +67,7 @@ pub struct Reply {
     pub long_shape: Option<Arc<str>>,
     /// The error of an SQL server.
     pub error: Option<SqlError>,
-    /// The body, if it answers an HTTP request that only reads, and is JSON or a short text.
+    /// The body, if it answers an HTTP request, and is JSON or a short text.
     pub body: Option<Arc<str>>,
     /// What a successful POST seems to have created.
     pub created: Option<Created>,

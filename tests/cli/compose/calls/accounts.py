@@ -13,7 +13,7 @@ KEY, COLUMN = "session_key", NAMES["column"]
 
 def sql(text, *values):
     import psycopg2
-    db = psycopg2.connect("host=db user=postgres gssencmode=disable")
+    db = psycopg2.connect("host=db user=postgres gssencmode=disable client_encoding=utf8")
     try:
         with db, db.cursor() as cursor:
             cursor.execute(text, values)

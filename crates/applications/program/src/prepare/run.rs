@@ -13,7 +13,7 @@ use seedstorm_kernel::logs;
 use seedstorm_kernel::runner::inspection::Inspection;
 use seedstorm_kernel::runner::{RunOptions, RunResult, Runner};
 use seedstorm_kernel::scenario::{Scenario, ScenarioError};
-use seedstorm_kernel::sim::Record;
+use seedstorm_kernel::sim::{Record, RecordKind};
 use seedstorm_model::fault::{FaultKind, FaultPlan};
 use seedstorm_model::process::anchor::Route;
 use seedstorm_search::route::{self, Recorder};
@@ -69,8 +69,21 @@ pub(crate) fn short_turns_from(plan: &FaultPlan) -> Option<Time> {
     has_any.then(|| plan.boot.map_or(Time::ZERO, |boot| boot.until + Span(1)))
 }
 
+/// A record without the bytes of its packet or its write, and without the query of its request. The credentials of
+/// recorded requests and rows cannot be found in these.
+fn without_payload(record: &Record) -> Record {
+    let has_bytes = !record.peer.is_empty() || record.what == RecordKind::Write;
+    match record.detail.split_once(['"', '?']) {
+        Some((start, _)) if has_bytes => Record { detail: format!("{start}…"), ..record.clone() },
+        _ => record.clone(),
+    }
+}
+
 /// Masks the secrets of a scenario in the trace of its run, which shows the bytes that programs send.
 pub(crate) fn mask_trace(scenario: &Scenario, options: &mut RunOptions<'_>) -> Result<(), ScenarioError> {
+    if let Some(mut tracer) = options.tracer.take_if(|_| stored::is_stepped(scenario)) {
+        options.tracer = Some(Box::new(move |record: &Record| tracer(&without_payload(record))));
+    }
     if declared_in(&scenario.params)?.is_empty() {
         return Ok(());
     }

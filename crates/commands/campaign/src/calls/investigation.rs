@@ -410,6 +410,6 @@ fn reproducer((runs, fault): Setup<'_>, run: &Finished, found: &Objection) -> Re
     });
     let experiment = run.comparison().map_or_else(|| run.experiment.clone(), Comparison::with_outcome);
     let (mut experiment, verdict) = (Experiment { rule, ..experiment }, of_rule.or(run.outcome.failure()));
-    experiment.withhold_credentials();
+    experiment.withhold_credentials(&run.record);
     runs.reproducer((&experiment, fault), &run.outcome, verdict)
 }

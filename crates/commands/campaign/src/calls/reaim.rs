@@ -3,6 +3,7 @@
 //! The case contains what its step did without faults when it was found. After a change of the code, a comparison with
 //! that would report a removed statement as lost work. So the reference run is made again.
 
+use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use seedstorm_application::stored;
@@ -11,6 +12,7 @@ use seedstorm_kernel::scenario::{Scenario, ScenarioError};
 use seedstorm_model::fault::{Fault, FaultEntry, FaultPlan};
 use seedstorm_oracle::comparison::Comparison;
 use seedstorm_oracle::experiment::{Course, Experiment, Procedure, Stepping};
+use seedstorm_oracle::reference::Reference;
 use seedstorm_oracle::script::Script;
 use seedstorm_oracle::stored::{Gone, aim};
 
@@ -55,10 +57,15 @@ fn with_new_controls(
     Ok(Script { expected: Some(expected), ..script.clone() })
 }
 
-/// Replaces the numbers and the usual results in an experiment and its fault.
-pub(super) fn renew(trunk: &mut Trunk<'_>, experiment: &mut Experiment, entry: &mut FaultEntry) -> Result<(), Reaimed> {
+/// Replaces the numbers and the usual results in an experiment and its fault. Returns the new reference run.
+pub(super) fn renew(
+    trunk: &mut Trunk<'_>,
+    experiment: &mut Experiment,
+    entry: &mut FaultEntry,
+) -> Result<Arc<Reference>, Reaimed> {
+    let reference = record(trunk)?.reference;
     if let Fault::Request(fault) = &mut entry.kind {
-        (*experiment, *fault) = aim(&record(trunk)?.reference, experiment, fault).map_err(Reaimed::Gone)?;
+        (*experiment, *fault) = aim(&reference, experiment, fault).map_err(Reaimed::Gone)?;
     }
     if let Some(script) = experiment.script() {
         *experiment = experiment.with_script(with_new_controls(trunk, (experiment, entry), script)?);
@@ -69,7 +76,7 @@ pub(super) fn renew(trunk: &mut Trunk<'_>, experiment: &mut Experiment, entry: &
         let why = || Halt::Failed(format!("{} is too slow or too large to be sent twice", experiment.route));
         experiment.usual.in_sequence = Some(in_sequence.ok_or_else(why)?);
     }
-    Ok(())
+    Ok(reference)
 }
 
 /// Makes a reference run of a completed scenario, and aims its broken call anew. Other scenarios stay as they are.
@@ -90,11 +97,11 @@ pub fn reaim(
     {
         let mut trunk = Trunk::new(Runs::new(runner, &scenario, &plan, Stepping::clone(&stepping), stop)?);
         let entry = &mut plan.timeline[index];
-        if let Err(end) = renew(&mut trunk, &mut experiment, entry) {
-            return Ok(end);
+        match renew(&mut trunk, &mut experiment, entry) {
+            Ok(reference) => experiment.withhold_credentials(reference.record()),
+            Err(end) => return Ok(end),
         }
         scenario.faults.timeline.iter_mut().filter(|it| it.id == entry.id).for_each(|it| it.kind = entry.kind.clone());
-        experiment.withhold_credentials();
         stepping.experiment = Some(experiment);
         stored::edit(&mut scenario.params, |settings| settings.stepping = Some(stepping))?;
     }

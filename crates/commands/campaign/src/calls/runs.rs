@@ -40,7 +40,7 @@ impl From<ScenarioError> for Halt {
 pub(super) struct Finished {
     pub(super) experiment: Experiment,
     pub(super) outcome: Outcome,
-    record: Record,
+    pub(super) record: Record,
     /// When it has reached its planned end, unless a crash has ended it before.
     pub(super) finished_at: Option<Time>,
 }

@@ -45,7 +45,7 @@ impl<'a> FindingGroup<'a> {
         for finding in races {
             match groups.iter_mut().find(|group| group.0[0].has_same_damage(finding)) {
                 Some(Self(all)) => {
-                    all.insert(all.partition_point(|it| it.precedence() < finding.precedence()), finding)
+                    all.insert(all.partition_point(|it| it.precedence() < finding.precedence()), finding);
                 }
                 None => groups.push(Self(vec![finding])),
             }

@@ -45,9 +45,13 @@ pub(super) fn of_cell(race: &Race<'_>, lanes: &Lanes<'_>, index: usize) -> Optio
     let table = cell.table.to_lowercase();
     if let (Place::Column(_, column), Some(alone)) = (&cell.place, alone)
         && race.values[index] != ABSENT
-        && lanes.after_hold().any(|call| changed_by(call).contains(&table) && sets_value(call, column))
+        // A may have computed the value from another table.
+        && lanes.later_read.is_none()
+        && let Some(write) = lanes.after_hold().find(|it| changed_by(it).contains(&table) && sets_value(it, column))
     {
-        if !cell.is_changed(&alone.values[index]) {
+        if !cell.is_changed(&alone.values[index])
+            && text_of(write).split(" WHERE ").next().is_some_and(|it| it.contains(", "))
+        {
             return Some(format!("A writes back {column}, which it has not changed; write only the changed columns"));
         }
         let is_own_read = lanes.read.is_some_and(|read| named_by(read).contains(&table));

@@ -24,7 +24,7 @@ pub enum Source {
 }
 
 /// The words that end the expression which belongs to a column.
-const ENDS: [&str; 9] = ["AND", "FROM", "LIMIT", "ON", "OR", "ORDER", "RETURNING", "THEN", "WHERE"];
+const ENDS: [&str; 9] = ["AND", "FROM", "LIMIT", "ON", "OR", "ORDER", "RETURNING", "WHEN", "WHERE"];
 const COMPARISONS: [&str; 6] = ["=", "<>", "!=", "IN", "LIKE", "ILIKE"];
 
 fn is_any(word: &str, list: &[&str]) -> bool {
@@ -38,6 +38,8 @@ struct Reader<'a> {
     last_name: &'a str,
     /// The column of the current expression, and the depth at which that has begun.
     compared: Option<(&'a str, usize)>,
+    /// The column to which the current `CASE` gives its value.
+    chosen: Option<(&'a str, usize)>,
     /// The names in the last parentheses.
     listed: Vec<&'a str>,
     /// Within `VALUES`: its depth, and the position in the current row.
@@ -48,6 +50,10 @@ impl<'a> Reader<'a> {
     fn read_word(&mut self, word: &'a str) {
         if word.eq_ignore_ascii_case("VALUES") && self.row.is_none() && self.compared.is_none() {
             self.row = Some((self.depth, 0));
+        } else if word.eq_ignore_ascii_case("CASE") {
+            self.chosen = self.compared.take();
+        } else if is_any(word, &["THEN", "ELSE"]) {
+            self.compared = self.chosen;
         } else if is_any(word, &COMPARISONS) {
             self.compared = self.compared.or(Some((self.last_name, self.depth)));
         } else if is_any(word, &ENDS) {
@@ -144,6 +150,7 @@ mod tests {
             ("INSERT INTO t (a) VALUES (1) ON CONFLICT (a) DO UPDATE SET b = 2", "a=1 b=2"),
             ("SELECT 1 FROM t WHERE (a NOT IN ('x', 'y')) OR value = 'z'; SELECT 2", "a='x' a='y' value='z'"),
             ("INSERT INTO t (key, value) VALUES ('k', 'v", "key='k' value='v"),
+            ("UPDATE t SET a = CASE WHEN (id = 1) THEN 'x' WHEN id = 2 THEN 'y' END", "id=1 a='x' id=2 a='y'"),
             ("INSERT INTO t VALUES (1)", ""),
         ] {
             assert_eq!(values(text, Protocol::Postgres), expected, "{text}");

@@ -128,7 +128,7 @@ impl HttpCalls {
         let created = post.zip(content::identifier(&outcome.location, &text, is_stated));
         let created = created.map(|((_, request), identifier)| Created { request, identifier, is_stated });
         let is_data = body::is_json(&text) || text.len() <= LONGEST_VALUE && !content.is_markup;
-        let body = (kind == Some(CallKind::Read) && is_data).then(|| Arc::from(&*text));
+        let body = is_data.then(|| Arc::from(&*text));
         let (content, idempotency_key) = (Content { form, ..content }, pending.and_then(|(.., key)| key));
         Some(Reply { answer, content, body, created, idempotency_key, ..Reply::default() })
     }

@@ -46,7 +46,7 @@ impl<'r> Investigation<'_, 'r> {
         let (runs, mut experiment, mut fault) =
             (self.recording.runs.with_tests(&names), experiment.clone(), self.fault.clone());
         match renew(&mut Trunk::new(runs.clone()), &mut experiment, &mut fault) {
-            Ok(()) => {}
+            Ok(_) => {}
             Err(Reaimed::Stopped) => return Err(Halt::Stopped),
             Err(_) => return Ok(None),
         }

@@ -60,9 +60,28 @@ fn the_advice_fits_the_statements() {
     assert_eq!(advice([read, "UPDATE t SET n = ?"], ["1 n=a", "1 n=ab", "1 n=abb"]), LOCK);
     let written_back = advice([read, "UPDATE t SET m = ?, n = ?"], ["1 n=a", "1 n=a", "1 n=b"]);
     assert_eq!(written_back, "A writes back n, which it has not changed; write only the changed columns");
+    assert_eq!(advice([read, "UPDATE t SET n = ?"], ["1 n=a", "1 n=a", "1 n=b"]), LOCK);
     let locking = |read| advice([read, "UPDATE t SET n = f(?)"], sums);
     assert!(locking("SELECT n FROM t FOR UPDATE").starts_with("the lock ends with the read"));
     assert_eq!(locking("BEGIN; SELECT n FROM t FOR UPDATE"), "");
+}
+
+#[test]
+fn a_later_read_of_another_table_is_marked_too() {
+    let race = "fault overtake; POST /take -> 200; api>db SELECT FROM t; api>db SELECT FROM cards
+        api>db UPDATE cards [second]; api>db UPDATE t [second]; api>db UPDATE t -> ok [broken]";
+    let view = judge(script_case([WITHDRAWAL, race], &SUMS, "200 200 | 1 n=47").comparison()).remove(0).finding.view;
+    assert_eq!(Vec::from_iter(view.unwrap().calls.iter().map(|call| call.role))[..2], [Role::Outdated; 2]);
+}
+
+#[test]
+fn only_a_request_that_has_written_nothing_before_it_waits_has_just_met_a_lock() {
+    let has_met_lock = |before: &str, after: &str| {
+        let race = format!("fault overtake; POST /take -> 200; {before}; api>db UPDATE t -> ok [broken]; {after}");
+        script_case([WITHDRAWAL, &race], &SUMS, "200 200 | 1 n=44").comparison().has_met_lock()
+    };
+    let [read, write] = ["SELECT FROM t", "UPDATE t"].map(|it| format!("api>db {it} [second]"));
+    assert!(has_met_lock(&read, &write) && !has_met_lock(&write, &write) && !has_met_lock(&read, "api>db COMMIT"));
 }
 
 #[test]
