@@ -1,4 +1,4 @@
-//! Guesses for which of two open requests a call is made. The wire does not show that, but the first is held for a while.
+//! Guesses for which of two open requests a call is made. The wire does not show that, but one is held for a while.
 
 use std::collections::BTreeMap;
 
