@@ -79,7 +79,7 @@ pub(crate) fn counts_attempts(column: &str) -> bool {
 
 pub(crate) fn is_position(column: &str) -> bool {
     has_word(column, "sort")
-        || ends_with_word(column, "idx index order ordering ordinal place pos position priority rank weight")
+        || ends_with_word(column, "idx index ord order ordering ordinal place pos position priority rank weight")
 }
 
 pub(crate) fn is_log(table: &str) -> bool {
@@ -133,7 +133,12 @@ mod tests {
     fn names_are_judged_by_their_words() {
         assert!(is_revision("body.lockVersion") && is_revision("_rev") && !is_revision("revenue"));
         assert!(is_log("django_admin_log") && is_log("AuditEntry") && !is_log("logins") && !is_log("catalog"));
-        assert!(is_position("place") && is_position("sort_key") && !is_position("order_number"));
+        assert!(
+            is_position("place")
+                && is_position("article_ord")
+                && is_position("sort_key")
+                && !is_position("order_number")
+        );
         assert!(is_time("updatedAt") && is_time("mtime") && !is_time("used_bytes"));
         assert!(is_quantity("balance") && !is_quantity("is_used") && !is_quantity("owner_id"));
         assert!(is_repeatable("POST /oauth/token") && !is_repeatable("POST /tokens/#/charges"));

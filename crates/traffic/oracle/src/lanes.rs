@@ -25,6 +25,8 @@ pub(crate) struct Lanes<'a> {
     pub(crate) later_read: Option<&'a StepCall>,
     /// The damaged tables, and those of these reads.
     contested: BTreeSet<String>,
+    /// The damaged columns.
+    columns: Vec<String>,
 }
 
 /// The statement or the command without its values.
@@ -52,24 +54,31 @@ pub(crate) fn changed_by(call: &StepCall) -> BTreeSet<String> {
     if call.is_opaque || is_mutating(call.seen.call.kind) { named_by(call) } else { BTreeSet::new() }
 }
 
+/// Whether a query may return one of these columns. Shiori reads an account, and then asks whether its new name exists.
+fn selects(call: &StepCall, columns: &[String]) -> bool {
+    let list = text_of(call).split(" FROM ").next().unwrap_or_default();
+    list.ends_with('*') || list.ends_with("...") || columns.iter().any(|column| shorten::names(list, column))
+}
+
 impl<'a> Lanes<'a> {
     /// The damaged tables are in lower case.
-    pub(crate) fn of(run: Comparison<'a>, damaged: BTreeSet<String>) -> Self {
+    pub(crate) fn of(run: Comparison<'a>, damaged: BTreeSet<String>, columns: Vec<String>) -> Self {
         let held = run.record.strikes.first.as_ref().map(|seen| seen.id);
         let with_sender = |call: &'a StepCall| Some((*run.record.senders.of_calls.get(&call.seen.id)? > 0, call));
         let is_work = |call: &&StepCall| call.seen.call.kind != CallKind::Setup;
         let calls = Vec::from_iter(run.step.activity.calls.iter().filter(is_work).filter_map(with_sender));
         let held = calls.iter().map(|it| it.1).find(|call| Some(call.seen.id) == held);
-        let mut lanes = Self { calls, held, read: None, later_read: None, contested: damaged };
+        let mut lanes = Self { calls, held, read: None, later_read: None, contested: damaged, columns };
         let reads = lanes.outdated_reads();
-        let of_damaged = reads.iter().rfind(|call| !named_by(call).is_disjoint(&lanes.contested));
-        lanes.read = of_damaged.or(reads.last()).copied();
-        lanes.later_read = reads.last().copied().filter(|last| lanes.read.is_some_and(|it| it.seen.id < last.seen.id));
+        let is_of_damaged = |call: &&StepCall| !named_by(call).is_disjoint(&lanes.contested);
+        let of_damaged = reads.iter().copied().filter(is_of_damaged).max_by_key(|call| selects(call, &lanes.columns));
+        lanes.later_read = reads.last().copied().filter(|last| of_damaged.is_some() && !is_of_damaged(last));
+        lanes.read = of_damaged.or(reads.last().copied());
         lanes.contested.extend(lanes.read.into_iter().chain(lanes.later_read).flat_map(named_by));
         lanes
     }
 
-    fn of_request(&self, is_second: bool) -> impl Iterator<Item = &'a StepCall> {
+    pub(crate) fn of_request(&self, is_second: bool) -> impl Iterator<Item = &'a StepCall> {
         self.calls.iter().filter(move |it| it.0 == is_second).map(|it| it.1)
     }
 
@@ -101,7 +110,8 @@ impl<'a> Lanes<'a> {
     }
 
     /// A view without results.
-    pub(crate) fn view(&self, routes: [String; 2], columns: Vec<String>) -> RaceView {
+    pub(crate) fn view(&self, routes: [String; 2]) -> RaceView {
+        let columns = self.columns.clone();
         let shown = |&(is_of_second, call): &(bool, &StepCall)| RaceCall {
             is_of_second,
             text: text_of(call).to_owned(),

@@ -119,24 +119,24 @@ pub fn route(text: &str, other: &str, most: usize) -> String {
     }
 }
 
-/// Values with at most this many characters each. They show the place at which the first one differs from the others.
+/// At most this many characters of a value, around a position.
+fn excerpt(value: &str, position: usize, most: usize) -> String {
+    if length(value) <= most {
+        return value.to_owned();
+    }
+    let skipped = if position < most * 2 / 3 { 0 } else { position - most / 2 };
+    let rest: String = GAP.chars().take(skipped).chain(value.chars().skip(skipped)).collect();
+    if length(&rest) <= most { rest } else { rest.chars().take(most.saturating_sub(1)).chain(GAP.chars()).collect() }
+}
+
+/// Values with at most this many characters each. They show the place at which the first differs from most others.
 #[must_use]
 pub fn values(values: &[&str], most: usize) -> Vec<String> {
     let common = |other: &&str| values[0].chars().zip(other.chars()).take_while(|(one, other)| one == other).count();
-    let parting = values.iter().filter(|other| **other != values[0]).map(common).min().unwrap_or(0);
-    let skipped = if parting < most * 2 / 3 { 0 } else { parting - most / 2 };
-    let excerpt = |value: &&str| {
-        if length(value) <= most {
-            return (*value).to_owned();
-        }
-        let rest: String = GAP.chars().take(skipped).chain(value.chars().skip(skipped)).collect();
-        if length(&rest) <= most {
-            rest
-        } else {
-            rest.chars().take(most.saturating_sub(1)).chain(GAP.chars()).collect()
-        }
-    };
-    values.iter().map(excerpt).collect()
+    let partings = values.iter().filter(|other| **other != values[0]).map(common);
+    let excerpts = |position| Vec::from_iter(values.iter().map(|value| excerpt(value, position, most)));
+    let lookalikes = |all: &Vec<String>| all.iter().filter(|it| **it == all[0]).count();
+    partings.map(excerpts).min_by_key(lookalikes).unwrap_or_else(|| excerpts(0))
 }
 
 #[cfg(test)]
@@ -176,5 +176,6 @@ mod tests {
         let [one, other] = ["1", "2"].map(|digit| format!("{0}{digit}{0}", "x".repeat(50)));
         assert_eq!(values(&[&one, &other, &one], 9), ["…xxxx1xx…", "…xxxx2xx…", "…xxxx1xx…"]);
         assert_eq!(values(&[&one, "NULL"], 9), ["xxxxxxxx…", "NULL"]);
+        assert_eq!(values(&[&one, "NULL", &other], 9), ["…xxxx1xx…", "NULL", "…xxxx2xx…"]);
     }
 }

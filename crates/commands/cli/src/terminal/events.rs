@@ -123,7 +123,7 @@ impl Event<'_> {
                 of_search
                     .into_iter()
                     .chain(of_rest)
-                    .map(|it| format!("{file}: the time limit (--for) has {it}"))
+                    .map(|it| format!("{file}: the time limit, which --for sets, has {it}"))
                     .collect()
             }
             _ => Vec::new(),

@@ -30,8 +30,8 @@ pub(super) fn check(run: Comparison<'_>) -> Option<Objection> {
     let mut cells = race.telling_cells(difference);
     cells.truncate(MOST_SUBJECTS);
     let damaged = cells.iter().take(2).map(|&index| race.expected.cells[index].table.to_lowercase());
-    let (lanes, other_route) = (Lanes::of(run, damaged.collect()), routes[1].clone());
-    let view = with_results(lanes.view(routes, columns(&race, &cells)), &race, &cells);
+    let (lanes, other_route) = (Lanes::of(run, damaged.collect(), columns(&race, &cells)), routes[1].clone());
+    let view = with_results(lanes.view(routes), &race, &cells);
     let mut objection = objection
         .line(Label::Columns.name(), statements(&view))
         .line(Label::Result.name(), result(&race, difference, &view))

@@ -20,11 +20,15 @@ fn sets_value(call: &StepCall, column: &str) -> bool {
     all.any(|it| it.split(" RETURNING ").next().and_then(|it| it.strip_suffix(" = ?")).is_some_and(is_of_column))
 }
 
-/// Whether a read has found no row with certain values, and A then inserts one. No index excludes overlapping ranges.
+/// Whether a read has found no row with certain values, and both requests insert one. No index excludes overlapping
+/// ranges.
 fn checks_absence(lanes: &Lanes<'_>, read: &StepCall) -> bool {
-    let inserted = lanes.after_hold().flat_map(may_be_written_by).filter(|it| it.write == Some(WriteKind::Insert));
+    let inserts = |call: &StepCall| {
+        may_be_written_by(call)
+            .any(|it| it.write == Some(WriteKind::Insert) && named_by(read).contains(&key_of(&it.table)))
+    };
     let has_range = text_of(read).split(' ').any(|word| ["<", "<=", ">", ">=", "&&", "BETWEEN"].contains(&word));
-    read.is_empty && !has_range && inserted.map(|it| key_of(&it.table)).any(|table| named_by(read).contains(&table))
+    read.is_empty && !has_range && lanes.after_hold().any(inserts) && lanes.of_request(true).any(inserts)
 }
 
 /// The advice for a request that acts on an outdated read.

@@ -29,7 +29,7 @@ pub(super) fn check(run: Comparison<'_>) -> Option<Objection> {
             .line(Label::InTurn.name(), in_sequence.describe());
     let uses = run.step.activity.calls.iter().filter(|it| !run.usual.logs.contains(&it.seen.call.shape));
     let inserted = uses.flat_map(written_by).filter(|it| it.write == Some(WriteKind::Insert));
-    let lanes = Lanes::of(run, inserted.map(|it| key_of(&it.table)).collect());
+    let lanes = Lanes::of(run, inserted.map(|it| key_of(&it.table)).collect(), Vec::new());
     let result = |sent, Pair { answers, inserts }: Pair| RaceResult {
         sent,
         answers: answers.map(|answer| answer.to_string()),
@@ -38,7 +38,7 @@ pub(super) fn check(run: Comparison<'_>) -> Option<Objection> {
     objection.finding.view = Some(RaceView {
         subjects: vec!["committed INSERTs".to_owned()],
         results: vec![result(Sent::Together, together), result(Sent::InTurn, in_sequence)],
-        ..lanes.view([0, 1].map(|_| objection.finding.route.clone()), Vec::new())
+        ..lanes.view([0, 1].map(|_| objection.finding.route.clone()))
     });
     objection.finding.details.extend(remedy::of_read(&lanes).map(|it| Label::Remedy.row(it.to_owned())));
     Some(objection)

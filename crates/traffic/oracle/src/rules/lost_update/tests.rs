@@ -67,11 +67,32 @@ fn the_advice_fits_the_statements() {
 }
 
 #[test]
+fn a_unique_index_is_advised_only_if_both_requests_insert_what_the_read_has_missed() {
+    let advises_index = |second: &str| {
+        let race = format!(
+            "fault overtake; POST /take -> 200; api>db SELECT FROM t [empty]; api>db {second} t [second]
+             api>db INSERT INTO t -> ok [broken]"
+        );
+        let case = script_case([WITHDRAWAL, &race], &["|", "200 | 1 n=1", "200 200 | 1 n=1"], "200 200 | 1 n=1, 2 n=1");
+        judge(case.comparison())[0].finding.details.last().unwrap().1.starts_with("add a unique index")
+    };
+    assert!(advises_index("INSERT INTO") && !advises_index("DELETE FROM"));
+}
+
+#[test]
 fn a_later_read_of_another_table_is_marked_too() {
     let race = "fault overtake; POST /take -> 200; api>db SELECT FROM t; api>db SELECT FROM cards
         api>db UPDATE cards [second]; api>db UPDATE t [second]; api>db UPDATE t -> ok [broken]";
     let view = judge(script_case([WITHDRAWAL, race], &SUMS, "200 200 | 1 n=47").comparison()).remove(0).finding.view;
     assert_eq!(Vec::from_iter(view.unwrap().calls.iter().map(|call| call.role))[..2], [Role::Outdated; 2]);
+}
+
+#[test]
+fn of_two_reads_of_the_damaged_table_the_one_with_the_damaged_column_is_marked() {
+    let race = "fault overtake; POST /take -> 200; api>db SELECT n FROM t; api>db SELECT count(*) FROM t
+        api>db UPDATE t [second]; api>db UPDATE t -> ok [broken]";
+    let view = judge(script_case([WITHDRAWAL, race], &SUMS, "200 200 | 1 n=47").comparison()).remove(0).finding.view;
+    assert_eq!(Vec::from_iter(view.unwrap().calls.iter().map(|call| call.role))[..2], [Role::Outdated, Role::Related]);
 }
 
 #[test]
