@@ -1,4 +1,4 @@
-//! seedstorm: a deterministic fault-injection simulator for distributed protocols.
+//! seedstorm: a deterministic fault-injection simulator for distributed systems.
 //!
 //! A run uses one thread and virtual time. A single 64-bit seed decides every partition, delay, crash, disk loss and
 //! clock fault. Nodes are deterministic state machines ([`process`]), invariants check them ([`property`]),

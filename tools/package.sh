@@ -92,7 +92,7 @@ Maintainer: ${DEBFULLNAME:-The seedstorm authors}${DEBEMAIL:+ <$DEBEMAIL>}
 Installed-Size: $(du -sk "$work/deb/usr" | cut -f1)
 Section: devel
 Priority: optional
-Description: deterministic simulation testing for distributed systems
+Description: deterministic fault-injection simulator for distributed systems
  seedstorm runs protocols and unmodified Linux binaries in virtual time. One
  seed decides every partition, delay, crash and lost write, so each failure
  can be replayed and shrunk.

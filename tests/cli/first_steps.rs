@@ -40,7 +40,7 @@ fn the_first_steps_lead_to_the_page_of_a_violation() {
     let commands = alone.err.lines().filter_map(|line| line.strip_prefix("    "));
     let commands: Vec<Vec<&str>> =
         commands.map(|line| line.split(' ').skip(1).take_while(|word| *word != ">").collect()).collect();
-    assert_eq!(commands.len(), 8);
+    assert_eq!(commands.len(), 10);
     for words in commands {
         if words.contains(&"--open") {
             let (said, page) = with_browser(&lab, &words);

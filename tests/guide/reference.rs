@@ -46,23 +46,50 @@ fn array(value: &Value) -> &[Value] {
 }
 
 /// A table of things with a name and a description.
-fn names(page: &mut String, heading: &str, all: &Value) {
+fn names(page: &mut String, heading: &str, all: &[&Value]) {
+    if all.is_empty() {
+        return;
+    }
     let _ = writeln!(page, "| {heading} | meaning |\n|---|---|");
-    for each in array(all) {
+    for each in all {
         let _ = writeln!(page, "| `{}` | {} |", text(each, "name").replace('|', "\\|"), cell(text(each, "about")));
     }
     page.push('\n');
 }
 
+/// The properties or the settings that a page has described, each with the first protocol that has it.
+#[derive(Default)]
+struct Described(BTreeMap<String, String>);
+
+impl Described {
+    /// Those in this list of a protocol that are new, and sentences that say where the others are.
+    fn split<'a>(&mut self, protocol: &'a Value, list: &str) -> (Vec<&'a Value>, String) {
+        let (mut new, mut shared) = (Vec::new(), BTreeMap::<String, Vec<String>>::new());
+        for each in array(&protocol[list]) {
+            let first = self.0.entry(format!("{list} {each}")).or_insert_with(|| text(protocol, "name").to_owned());
+            if first == text(protocol, "name") {
+                new.push(each);
+            } else {
+                shared.entry(first.clone()).or_default().push(format!("`{}`", text(each, "name")));
+            }
+        }
+        let sentence =
+            |(first, names): (String, Vec<String>)| format!("As in [{first}](#{first}): {}.\n\n", names.join(", "));
+        (new, shared.into_iter().map(sentence).collect())
+    }
+}
+
 /// Examples of the settings of protocols that have no default.
 const EXAMPLES: &str = include_str!("settings/protocols.json");
 
-fn settings(page: &mut String, section: &str, protocol: &Value) {
+fn settings(page: &mut String, section: &str, protocol: &Value, described: &mut Described) {
     let examples: Value = serde_json::from_str(EXAMPLES).unwrap();
     if !array(&protocol[section]).is_empty() {
         let _ = writeln!(page, "Under `{section}`:\n");
     }
-    for each in array(&protocol[section]) {
+    let (new, shared) = described.split(protocol, section);
+    *page += &shared;
+    for each in new {
         let name = text(each, "name");
         let (value, note) = match &each["default"] {
             Value::Null => (&examples[name], " (example)"),
@@ -82,13 +109,14 @@ fn protocols(folder: &Path) -> String {
     let all = json(folder, "list --json");
     let mut page = "# Settings of the built-in protocols\n\nEach setting is shown as you would write it in a \
                     [scenario](scenarios.md), with its default unless it is marked as an example. `seedstorm list \
-                    protocols` prints the same. [Unmodified binaries](programs.md) have a page of their own.\n\n"
+                    protocols` prints the same. [Unmodified binaries](programs.md) have a page of their own. Faults \
+                    and checks can refer to the groups, roles, facts and messages that follow the settings.\n\n"
         .to_owned();
+    let mut described = Described::default();
     for protocol in array(&all["protocols"]).iter().filter(|protocol| protocol["name"] != "program") {
         let _ = writeln!(page, "## {}\n\n{}\n", text(protocol, "name"), sentence(text(protocol, "about")));
-        settings(&mut page, "params", protocol);
-        settings(&mut page, "workload", protocol);
-        page += "Faults and checks can refer to these names:\n\n";
+        settings(&mut page, "params", protocol, &mut described);
+        settings(&mut page, "workload", protocol, &mut described);
         for what in ["groups", "roles", "facts", "messages"] {
             if !array(&protocol[what]).is_empty() {
                 let _ = writeln!(page, "- **{what}**: {}", list(&protocol[what]));
@@ -103,13 +131,16 @@ fn properties(folder: &Path) -> String {
     let all = json(folder, "list --json");
     let mut page =
         "# Properties and injectable bugs\n\n`seedstorm list properties` and `seedstorm list bugs` print these \
-                    lists. `--bug NAME` injects a bug.\n\n"
+                    lists. `--bug NAME` injects a bug. [Another page](protocols.md) describes the protocols.\n\n"
             .to_owned();
     page += "## In every run\n\n";
-    names(&mut page, "property", &all["common_properties"]);
+    names(&mut page, "property", &Vec::from_iter(array(&all["common_properties"])));
+    let mut described = Described::default();
     for protocol in array(&all["protocols"]) {
-        let _ = writeln!(page, "## {}\n\n{}\n", text(protocol, "name"), sentence(text(protocol, "about")));
-        names(&mut page, "property", &protocol["properties"]);
+        let _ = writeln!(page, "## {}\n", text(protocol, "name"));
+        let (new, shared) = described.split(protocol, "properties");
+        page += &shared;
+        names(&mut page, "property", &new);
         if array(&protocol["bugs"]).is_empty() {
             continue;
         }
@@ -163,14 +194,14 @@ fn measures(folder: &Path) -> String {
 }
 
 const COMMANDS: [&str; 21] = [
-    "test",
     "run",
     "replay",
+    "sweep",
     "gate",
     "cluster",
+    "test",
     "crashes",
     "explore",
-    "sweep",
     "merge",
     "bugs",
     "shrink",
@@ -195,21 +226,66 @@ fn commands(folder: &Path) -> String {
     }
     page += "\nIf several apply, the first of 101, 2, 4, 1, 3, 7, 5 and 6 counts. `--bisect` maps them to those that \
              `git bisect run` expects.\n";
+    page += "\nAn option that several commands share is described once. `seedstorm COMMAND --help` has all options of a command.\n";
+    let mut described = BTreeMap::new();
     for command in COMMANDS {
         let help = output(folder, &format!("{command} --help"));
-        let help: Vec<&str> = help.lines().map(str::trim_end).take_while(|line| *line != "Exit codes:").collect();
-        let _ = write!(page, "\n## {command}\n\n```text\n{}\n```\n", help.join("\n").trim_end());
+        let mut shared: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+        let mut own = Vec::new();
+        for block in blocks(&help) {
+            match option_in(&block).map(|name| (name, *described.entry(block.clone()).or_insert(command))) {
+                Some(("--help" | "--version", _)) => {}
+                Some((name, first)) if first != command => shared.entry(first).or_default().push(format!("`{name}`")),
+                _ => own.push(block),
+            }
+        }
+        // A heading may have lost all its options.
+        let has_content = |&(index, block): &(usize, &String)| {
+            !is_heading(block) || own.get(index + 1).is_some_and(|next| next.starts_with(' '))
+        };
+        let text: String = own.iter().enumerate().filter(has_content).map(|(_, block)| &**block).collect();
+        let _ = write!(page, "\n## {command}\n\n```text\n{}\n```\n", text.trim_end());
+        for (first, names) in shared {
+            let _ = write!(page, "\nAs in [`{first}`](#{first}): {}.\n", names.join(", "));
+        }
     }
     page
 }
 
-/// Shortens a document to one element of each list.
-fn outline(value: &Value) -> Value {
+fn is_heading(block: &str) -> bool {
+    block.trim_end().ends_with(':') && block.trim_end().lines().count() == 1
+}
+
+/// The long name of the option with which a block of help begins.
+fn option_in(block: &str) -> Option<&str> {
+    let line = block.lines().next().filter(|line| line.starts_with("  ") && line.trim_start().starts_with('-'))?;
+    line.split([' ', '[']).find(|word| word.starts_with("--"))
+}
+
+/// Splits a help into its options and arguments with their descriptions, and its other lines.
+fn blocks(help: &str) -> Vec<String> {
+    let mut all: Vec<String> = Vec::new();
+    for line in help.lines().map(str::trim_end).take_while(|line| *line != "Exit codes:") {
+        match all.last_mut() {
+            Some(last) if line.is_empty() || line.starts_with("          ") => *last += &format!("{line}\n"),
+            _ => all.push(format!("{line}\n")),
+        }
+    }
+    all
+}
+
+/// Shortens a document to one element of each list. `shown` has the first path of each set of fields.
+fn outline(value: &Value, path: &str, shown: &mut BTreeMap<Vec<String>, String>) -> Value {
+    const FEWEST_FIELDS: usize = 4;
     match value {
-        Value::Array(items) => items.iter().take(1).map(outline).collect(),
+        Value::Array(items) => items.iter().take(1).map(|item| outline(item, path, shown)).collect(),
         Value::Object(fields) => {
+            let first = shown.entry(fields.keys().cloned().collect()).or_insert_with(|| path.to_owned());
+            if fields.len() >= FEWEST_FIELDS && first != path {
+                return format!("as {first}").into();
+            }
             let known = fields.iter().filter(|(name, _)| *name != "revision");
-            known.map(|(name, value)| (name.clone(), outline(value))).collect()
+            known.map(|(name, value)| (name.clone(), outline(value, &format!("{path}.{name}"), shown))).collect()
         }
         Value::String(text) if text.chars().count() > 60 => {
             Value::String(format!("{}…", text.chars().take(60).collect::<String>()))
@@ -222,9 +298,11 @@ fn documents(folder: &Path) -> String {
     let default = "scenarios/raft/default.json --bug length-only-check";
     let mut page = String::from(
         "# JSON output\n\nWith `--json`, a command prints one JSON document and nothing else on standard output. The \
-         examples below are real output, with each list cut to one element. `seedstorm` is the version of the format. \
+         examples below are real output, with each list cut to one element. A value such as `\"as run.outcome\"` \
+         stands for an object with the same fields as that one. `seedstorm` is the version of the format. \
          An error has the form `{\"error\": {\"message\": …}, \"exit_code\": 2}`.\n",
     );
+    let mut shown = BTreeMap::new();
     for (command, document) in [
         ("run", json(folder, &format!("run {default} --seed 95 --out r.reproducer.json --json"))),
         ("explore", json(folder, "explore explore/paxos --bug broken-promise --no-shrink --json")),
@@ -240,7 +318,8 @@ fn documents(folder: &Path) -> String {
         ),
         ("history", json(folder, "history tests/cli/histories/stale.jsonl --json")),
     ] {
-        let text = serde_json::to_string_pretty(&outline(&document)).unwrap();
+        let text =
+            serde_json::to_string_pretty(&outline(&document, command.split(' ').next().unwrap(), &mut shown)).unwrap();
         let _ = write!(page, "\n## {command}\n\n```json\n{text}\n```\n");
     }
     page

@@ -32,11 +32,11 @@ use seedstorm_campaign::runner::Runner;
 use seedstorm_campaign::shipped;
 use seedstorm_kernel::panics::catch_panic;
 
-/// seedstorm is a deterministic simulation testing tool for distributed systems.
+/// seedstorm is a deterministic fault-injection simulator for distributed systems.
 ///
-/// It runs unmodified binaries, tokio services and protocols written in Rust on a simulated network, with simulated
-/// disks and clocks, injects faults, and checks properties. One seed determines every partition, delay, crash and clock
-/// fault of a run, so a failure can be replayed exactly.
+/// It runs built-in protocols such as Raft, your replicated store, or your application with its own tests. In virtual
+/// time on one machine, it injects partitions, delays, crashes and lost writes, and checks invariants. One seed decides
+/// every fault and every race, so you can replay a failure exactly.
 #[derive(Debug, Parser)]
 #[command(name = "seedstorm", version, propagate_version = true, max_term_width = 100, arg_required_else_help = true)]
 struct Cli {
@@ -46,14 +46,14 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    Test(test::Args),
     Run(run::Args),
     Replay(replay::Args),
+    Sweep(sweep::Args),
     Gate(gate::Args),
     Cluster(Box<cluster::Args>),
+    Test(test::Args),
     Crashes(crashes::Args),
     Explore(explore::Args),
-    Sweep(sweep::Args),
     Merge(merge::Args),
     Bugs(bugs::Args),
     Digests(digests::Args),

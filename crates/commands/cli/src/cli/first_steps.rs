@@ -12,12 +12,14 @@ use seedstorm_campaign::runner::Runner;
 use seedstorm_campaign::shipped;
 
 const STEPS: &[(&str, &str)] = &[
-    ("test -- pytest", "Find bugs and flaky tests with the test command that you have"),
-    ("init", "Set up a test of the Compose file in this directory"),
     ("run raft", "Run the built-in Raft once, with random faults"),
+    ("sweep raft --vary loss=0%..30%", "Sweep a fault rate into charts"),
     ("gate raft --bug no-log-check --seeds 50 --open", "Inject a bug, find it, shrink it, and open the HTML report"),
     ("list scenarios", "List the built-in scenarios (`list bugs` lists the injectable bugs)"),
     ("new raft > mine.json", "Write a scenario to edit"),
+    ("cluster --help", "Test your replicated store, from the start lines of its nodes"),
+    ("test -- pytest", "Find bugs and flaky tests with the test command that you have"),
+    ("init", "Set up a test of the Compose file in this directory"),
     ("guide", "Read the guide"),
     ("--help", "See all commands"),
 ];
@@ -39,7 +41,7 @@ const OTHER_NAMES: &[(&str, &[&str])] = &[
 pub(super) fn text() -> Option<String> {
     shipped::text("scenarios/raft/default.json").filter(|_| cfg!(feature = "protocols"))?;
     let steps = STEPS.iter().map(|(words, what)| format!("\n{what}:\n    {}\n", command(words)));
-    let about = "seedstorm is a deterministic simulation testing tool for distributed systems.\n\
+    let about = "seedstorm is a deterministic fault-injection simulator for distributed systems.\n\
                  It injects faults, and the same seed always gives the same run.\n";
     Some(about.to_owned() + &steps.collect::<String>())
 }
