@@ -170,6 +170,7 @@ fn the_rules_on_writes_find_their_bugs_in_postgres() {
             "lost_work PUT /mails/#",
             "double_write PUT /charges/#",
             "request_race PUT /seats/#",
+            "lost_update PUT /votes/#",
             "race_loses_write PUT /votes/#",
             "partial_write PUT /moves/#",
         ];
