@@ -2,7 +2,8 @@
 //!
 //! An outline is Markdown in which a line `@PATH JSON` stands for a setting and an example of its value. Indented lines
 //! after it are further examples. A part of the path in parentheses is not shown. The schema supplies the description,
-//! the default and the nested settings. Generation fails if a setting has no example.
+//! the default and the nested settings. A line `@PATH` only names a setting that users do not write. Generation fails
+//! if any other setting has no example.
 
 use std::collections::BTreeSet;
 use std::fmt::Write;
@@ -41,7 +42,8 @@ struct Entry<'a> {
 
 impl<'a> Entry<'a> {
     fn parse(text: &'a str) -> Option<Self> {
-        let (path, examples) = text.strip_prefix('@')?.split_once(' ')?;
+        let text = text.strip_prefix('@')?;
+        let (path, examples) = text.split_once(' ').unwrap_or((text, ""));
         Some(Self { path, examples: examples.lines().map(str::trim).collect() })
     }
 }
@@ -167,6 +169,10 @@ impl<'a> Reference<'a> {
     fn write_setting(&mut self, page: &mut String, entry: &Entry<'_>) {
         let setting = self.find(entry.path);
         let label = entry.path.rsplit(')').next().unwrap_or_default();
+        if entry.examples.is_empty() {
+            let _ = writeln!(page, "- `{label}`");
+            return;
+        }
         let _ = writeln!(page, "- **`{label}`**: {}", self.summary(&setting));
         self.details(page, &setting, entry, 2);
         let examples = entry.examples.iter().map(|example| format!("  \"{}\": {example}\n", setting.name));
