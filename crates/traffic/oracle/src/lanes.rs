@@ -57,7 +57,7 @@ pub(crate) fn changed_by(call: &StepCall) -> BTreeSet<String> {
 /// Whether a query may return one of these columns. Shiori reads an account, and then asks whether its new name exists.
 fn selects(call: &StepCall, columns: &[String]) -> bool {
     let list = text_of(call).split(" FROM ").next().unwrap_or_default();
-    list.ends_with('*') || list.ends_with("...") || columns.iter().any(|column| shorten::names(list, column))
+    columns.iter().any(|column| list.ends_with('*') || list.ends_with("...") || shorten::names(list, column))
 }
 
 impl<'a> Lanes<'a> {

@@ -134,7 +134,8 @@ fn excerpt(value: &str, position: usize, most: usize) -> String {
 pub fn values(values: &[&str], most: usize) -> Vec<String> {
     let common = |other: &&str| values[0].chars().zip(other.chars()).take_while(|(one, other)| one == other).count();
     let partings = values.iter().filter(|other| **other != values[0]).map(common);
-    let excerpts = |position| Vec::from_iter(values.iter().map(|value| excerpt(value, position, most)));
+    let excerpts =
+        |position: usize| Vec::from_iter(values.iter().map(|value| excerpt(value, position.min(common(value)), most)));
     let lookalikes = |all: &Vec<String>| all.iter().filter(|it| **it == all[0]).count();
     partings.map(excerpts).min_by_key(lookalikes).unwrap_or_else(|| excerpts(0))
 }
@@ -177,5 +178,6 @@ mod tests {
         assert_eq!(values(&[&one, &other, &one], 9), ["…xxxx1xx…", "…xxxx2xx…", "…xxxx1xx…"]);
         assert_eq!(values(&[&one, "NULL"], 9), ["xxxxxxxx…", "NULL"]);
         assert_eq!(values(&[&one, "NULL", &other], 9), ["…xxxx1xx…", "NULL", "…xxxx2xx…"]);
+        assert_eq!(values(&[&one, &"y".repeat(20), &other], 9)[1], "yyyyyyyy…");
     }
 }

@@ -20,15 +20,20 @@ fn sets_value(call: &StepCall, column: &str) -> bool {
     all.any(|it| it.split(" RETURNING ").next().and_then(|it| it.strip_suffix(" = ?")).is_some_and(is_of_column))
 }
 
-/// Whether a read has found no row with certain values, and both requests insert one. No index excludes overlapping
-/// ranges.
+/// Whether a read has found no row with certain values, A inserts one, and B inserts one or gives a row these values.
+/// No index excludes overlapping ranges.
 fn checks_absence(lanes: &Lanes<'_>, read: &StepCall) -> bool {
     let inserts = |call: &StepCall| {
         may_be_written_by(call)
             .any(|it| it.write == Some(WriteKind::Insert) && named_by(read).contains(&key_of(&it.table)))
     };
     let has_range = text_of(read).split(' ').any(|word| ["<", "<=", ">", ">=", "&&", "BETWEEN"].contains(&word));
-    read.is_empty && !has_range && lanes.after_hold().any(inserts) && lanes.of_request(true).any(inserts)
+    let renames = |call: &StepCall| {
+        let mut columns = text_of(read).split([' ', '.', '(']).filter(|word| !word.is_empty());
+        !named_by(call).is_disjoint(&named_by(read)) && columns.any(|column| sets_value(call, column))
+    };
+    let second_fills = lanes.of_request(true).any(|call| inserts(call) || renames(call));
+    read.is_empty && !has_range && lanes.after_hold().any(inserts) && second_fills
 }
 
 /// The advice for a request that acts on an outdated read.

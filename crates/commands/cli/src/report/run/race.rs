@@ -96,7 +96,8 @@ fn column(view: &RaceView, subject: usize, width: usize) -> Vec<String> {
     let values = Vec::from_iter(view.results.iter().map(|it| visible(it.values.get(subject).map_or("", |it| it))));
     // A long heading keeps its column, or else its table, which is its last word.
     let whole = &*view.subjects[subject];
-    let own_column = view.columns.iter().find(|column| whole.contains(&format!(".{column} ")));
+    let is_own = |column: &&String| whole.contains(&format!(".{column} ")) || whole.starts_with(&format!("{column} "));
+    let own_column = view.columns.iter().find(is_own);
     let short = own_column.map(String::as_str).or(whole.rsplit(' ').next()).unwrap_or(whole);
     let heading = shorten::middle(&visible(if whole.chars().count() > width { short } else { whole }), width);
     [vec![heading], shorten::values(&Vec::from_iter(values.iter().map(|it| &**it)), width)].concat()

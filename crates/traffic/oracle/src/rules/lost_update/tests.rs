@@ -67,16 +67,30 @@ fn the_advice_fits_the_statements() {
 }
 
 #[test]
-fn a_unique_index_is_advised_only_if_both_requests_insert_what_the_read_has_missed() {
-    let advises_index = |second: &str| {
+fn a_unique_index_is_advised_only_if_both_requests_write_what_the_read_has_missed() {
+    let advises_index = |second: &str, rest: &str| {
         let race = format!(
             "fault overtake; POST /take -> 200; api>db SELECT FROM t [empty]; api>db {second} t [second]
              api>db INSERT INTO t -> ok [broken]"
         );
-        let case = script_case([WITHDRAWAL, &race], &["|", "200 | 1 n=1", "200 200 | 1 n=1"], "200 200 | 1 n=1, 2 n=1");
+        let controls = ["|", "200 | 1 n=1", "200 200 | 1 n=1"];
+        let mut case = script_case([WITHDRAWAL, &race], &controls, "200 200 | 1 n=1, 2 n=1");
+        let calls = &mut case.record.steps[0].activity.calls;
+        calls[0].long_shape = Some("SELECT FROM t WHERE n = ?".into());
+        calls[1].long_shape = Some(format!("{second} t {rest}").into());
         judge(case.comparison())[0].finding.details.last().unwrap().1.starts_with("add a unique index")
     };
-    assert!(advises_index("INSERT INTO") && !advises_index("DELETE FROM"));
+    assert!(advises_index("INSERT INTO", "VALUES (?)") && advises_index("UPDATE", "SET n = ?"));
+    assert!(!advises_index("DELETE FROM", "WHERE n = ?") && !advises_index("UPDATE", "SET m = ?"));
+}
+
+#[test]
+fn without_a_damaged_column_the_last_read_is_marked() {
+    let race = "fault overtake; POST /take -> 200; api>db SELECT * FROM t; api>db SELECT count(*) FROM t
+        api>db INSERT INTO t [second]; api>db INSERT INTO t -> ok [broken]";
+    let case = script_case([WITHDRAWAL, race], &["|", "200 | 1 n=1", "200 200 | 1 n=1"], "200 200 | 1 n=1, 2 n=1");
+    let view = judge(case.comparison()).remove(0).finding.view;
+    assert_eq!(Vec::from_iter(view.unwrap().calls.iter().map(|call| call.role))[..2], [Role::Related, Role::Outdated]);
 }
 
 #[test]
