@@ -85,6 +85,18 @@ fn the_server_error_of_one_test_does_not_excuse_a_parallel_one() {
 }
 
 #[test]
+fn an_ignored_error_is_found_although_an_outage_fails_the_next_call() {
+    if require(PYTHON) {
+        let lab = with_store("draft.py", ", x-seedstorm: {exempt: kill}");
+        let test = "import web
+assert web.call('api', 'PUT /drafts/7') == 200 and web.call('api', 'GET /notes/7') == 200";
+        lab.write("draft.py", test);
+        let report = check_pair(&lab, &["false_success PUT /drafts/#"]);
+        assert_has(&report, &["a connection from api to store is reset, at PUT /keys/#"]);
+    }
+}
+
+#[test]
 fn a_page_on_which_the_test_sees_an_error_is_no_false_success() {
     if require(PYTHON) {
         let lab = with_store("page.py", ", x-seedstorm: {exempt: kill}");

@@ -163,7 +163,7 @@ fn locate(reference: &Reference, step: &Step, seen: &SeenCall, fault: Injection)
 
 const fn action_of(fault: Injection) -> RequestAction {
     match fault {
-        Injection::Outage | Injection::RepeatedOutage | Injection::Stop => RequestAction::Outage,
+        Injection::Outage | Injection::Reset | Injection::RepeatedOutage | Injection::Stop => RequestAction::Outage,
         Injection::LostReply => RequestAction::LostReply,
         Injection::Duplicate => RequestAction::Duplicate,
         Injection::Silence => RequestAction::Silence,
@@ -194,6 +194,15 @@ fn precedes_write(step: &Step, read: &StepCall) -> bool {
     is_of_change && later.any(|call| is_mutating(call.seen.call.kind) && !call.is_background)
 }
 
+/// Whether the same work goes on to use the link of this write. An outage would fail that call too, and so hide that
+/// the error of the write was swallowed.
+fn precedes_call(reference: &Reference, step: &Step, write: &StepCall) -> bool {
+    let work_of = |call: &StepCall| (call.seen.caller, call.seen.callee, call.is_background);
+    let is_work = |call: &StepCall| call.seen.call.kind != CallKind::Setup && !reference.is_periodic(call);
+    let mut later = step.activity.calls.iter().skip_while(|call| call.seen.id != write.seen.id).skip(1);
+    is_mutating(write.seen.call.kind) && later.any(|call| work_of(call) == work_of(write) && is_work(call))
+}
+
 /// The faults for the best occurrence of a point.
 fn faults_at(reference: &Reference, point: &Point<'_>) -> Vec<(Pass, Injection)> {
     let Occurrence { step, call, .. } = point.occurrences[0];
@@ -202,13 +211,15 @@ fn faults_at(reference: &Reference, point: &Point<'_>) -> Vec<(Pass, Injection)>
     let inserts = reference.writes_of(step).iter().any(|write| write.kind == WriteKind::Insert);
     // A kill costs a boot. Without background work, it rarely shows more than a lost reply.
     let pass_of_kill = if reference.has_background_work(step) { Pass::Rest } else { Pass::Last };
+    let is_lasting_work = takes_effect(step, call) && point.does_work;
     let all = [
         (is_sent_in_step, if point.does_work { Pass::OutagesOfWrites } else { Pass::CheapFaults }, Injection::Outage),
         (takes_effect(step, call) || precedes_write(step, call), Pass::CheapFaults, Injection::LostReply),
+        (is_lasting_work && precedes_call(reference, step, call), Pass::CheapFaults, Injection::Reset),
         (is_awaited_write && inserts && step.is_http1(), Pass::CheapFaults, Injection::Duplicate),
         // All calls of HTTP/2 share a connection, which correct clients keep until TCP gives up.
         (call.seen.call.protocol == Some(Protocol::Http1), Pass::Rest, Injection::Silence),
-        (takes_effect(step, call) && point.does_work, pass_of_kill, Injection::Kill),
+        (is_lasting_work, pass_of_kill, Injection::Kill),
     ];
     all.into_iter().filter(|(applies, ..)| *applies).map(|(_, pass, fault)| (pass, fault)).collect()
 }
@@ -396,14 +407,15 @@ impl Attempt {
             share: None,
             status: None,
             retry_after: None,
-            spares_idle: matches!(self.fault, Injection::Outage | Injection::Stop),
+            spares_idle: matches!(self.fault, Injection::Outage | Injection::Reset | Injection::Stop),
             as_stopped: self.fault == Injection::Stop,
             wait: self.signal.map(|(wait, _)| wait),
             grace: self.signal.and_then(|(_, grace)| grace),
         };
         let (id, kind) = ("request-1".to_owned(), Fault::Request(fault));
         // The stepper prolongs an outage until the response. After that, the tests need the database themselves.
-        let lasts = (call.serves_request && self.fault == Injection::Outage).then_some(Span::us(1));
+        let is_instant = call.serves_request && self.fault == Injection::Outage || self.fault == Injection::Reset;
+        let lasts = is_instant.then_some(Span::us(1));
         FaultEntry { id, at: None, after: None, lasts, kind, who: Target::default() }
     }
 }

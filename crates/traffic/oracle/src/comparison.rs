@@ -226,6 +226,7 @@ impl<'a> Comparison<'a> {
                 format!("{callee} is unreachable from {caller} {} times", self.record.strikes.count)
             }
             Injection::Outage | Injection::RepeatedOutage => format!("{callee} is unreachable from {caller}"),
+            Injection::Reset => format!("a connection from {caller} to {callee} is reset"),
             Injection::Stop => format!("{callee} is stopped and its name does not resolve for {caller}"),
             Injection::LostReply => format!("a reply from {callee} to {caller} is lost"),
             Injection::Duplicate => format!("the same request arrives again while {caller} waits for {callee}"),

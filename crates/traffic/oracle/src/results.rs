@@ -148,12 +148,14 @@ pub enum Injection {
     LateReplica,
     /// The caller gets its stop signal before its next call.
     Terminate,
+    /// The connection is reset before the call arrives, and a new one works at once.
+    Reset,
 }
 
 impl Injection {
     /// Whether it suits a server on the machine of the tests.
     pub(crate) fn needs_no_freeze(self) -> bool {
-        matches!(self, Self::Outage | Self::LostReply | Self::Duplicate | Self::Overtake)
+        matches!(self, Self::Outage | Self::Reset | Self::LostReply | Self::Duplicate | Self::Overtake)
     }
 
     pub(crate) fn only_delays(self) -> bool {
@@ -175,6 +177,7 @@ impl Injection {
             Self::Delay => "slow call",
             Self::LateReplica => "late replica",
             Self::Terminate => "deployment",
+            Self::Reset => "reset",
         }
     }
 }

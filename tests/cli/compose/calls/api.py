@@ -20,6 +20,17 @@ def get_notes(key):
     return call("store", f"GET /keys/{key}")
 
 
+def put_drafts(key):
+    """Ignores the error of its write, but not that of the read which follows."""
+    try:
+        call("store", f"PUT /keys/{key}")
+    except OSError:
+        if FIXED:
+            raise
+    call("store", f"GET /keys/{key}")
+    return 200
+
+
 def put_pages(key):
     """Is correct: it shows an error on its page."""
     try:

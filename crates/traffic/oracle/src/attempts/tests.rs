@@ -6,7 +6,7 @@ use seedstorm_model::fault::request::{RequestAction, RequestFault};
 use super::{Attempt, Services, attempts};
 use crate::experiment::{InTest, Procedure};
 use crate::reference::Reference;
-use crate::results::Injection::{self, Duplicate, Kill, LostReply, Outage, RepeatedOutage, Silence};
+use crate::results::Injection::{self, Duplicate, Kill, LostReply, Outage, RepeatedOutage, Reset, Silence};
 use crate::results::{AttemptEnd, Gap};
 use crate::tests::{Plain, reference};
 
@@ -81,6 +81,21 @@ fn a_read_loses_its_reply_if_an_outage_would_also_fail_a_later_transaction() {
         ("api>redis GET a; api>db UPDATE b [empty]", &[]),
     ] {
         assert_eq!(places(&format!("POST /a -> 201; {calls}"), LostReply), expected, "{calls}");
+    }
+}
+
+#[test]
+fn a_write_gets_a_reset_if_an_outage_would_also_fail_a_later_call() {
+    for (calls, expected) in [
+        ("api>db UPDATE a; api>db SELECT FROM a", ["0: UPDATE a"].as_slice()),
+        ("api>db UPDATE a [uncommitted]; api>db COMMIT; api>db UPDATE b", &["0: COMMIT"]),
+        ("worker>db UPDATE a [background]; worker>db UPDATE jobs [background]", &["0: UPDATE a"]),
+        ("api>db UPDATE a [uncommitted]; api>db COMMIT", &[]),
+        ("api>db UPDATE a; api>redis DEL a", &[]),
+        ("api>db SELECT FROM a; api>db UPDATE a", &[]),
+        ("worker>redis BRPOP jobs [background]; worker>redis SET done [background]", &[]),
+    ] {
+        assert_eq!(places(&format!("POST /a -> 201; {calls}"), Reset), expected, "{calls}");
     }
 }
 

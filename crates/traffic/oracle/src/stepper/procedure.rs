@@ -127,7 +127,9 @@ impl Stepper {
         strikes.idle_resets = strikes.idle_resets.max(idle_resets);
         self.count_strike();
         if self.phase == Phase::Serving {
-            proxy.prolong_outages(self.now + LONGEST_OUTAGE);
+            if self.experiment.as_ref().is_none_or(|it| it.fault != Injection::Reset) {
+                proxy.prolong_outages(self.now + LONGEST_OUTAGE);
+            }
             // The read arrives while the commit is held.
             let experiment = self.experiment.clone().filter(|it| it.fault == Injection::Delay);
             if experiment.is_some_and(|it| self.send_read(&it, proxy)) {
@@ -327,7 +329,7 @@ impl Stepper {
                 // Some runners report nothing before their end.
                 let has_no_results = run.step.tests.is_empty() && tests.is_empty() && !run.claims_success();
                 // A successful retry may have doubled an effect that only the end of the test checks.
-                let is_outage = matches!(run.experiment.fault, Injection::Outage | Injection::Stop);
+                let is_outage = matches!(run.experiment.fault, Injection::Outage | Injection::Reset | Injection::Stop);
                 let may_be_doubled = run.claims_success() && !(is_outage && run.step.activity.calls.iter().all(is_sql));
                 let is_long_test = !runs_to_end
                     && !may_be_doubled
