@@ -241,7 +241,7 @@ impl Sockets {
     fn receive_open(&mut self, ends: Ends, link: Link, progress: Progress) {
         let fd = self.listener(ends.ports[0], ends.way, link.connection);
         let Some(socket) = fd.and_then(|fd| self.sockets.get(&fd)) else {
-            return self.sent.push((ends.peer, Segment::Reset { link: Link { token: 0, ..link } }));
+            return self.sent.push((ends.peer, Segment::Reset { link: Link { token: 0, ..link }, number: 0 }));
         };
         // As on Linux, the other side tries again if too many wait.
         if matches!(&socket.kind, Kind::Listener { waiting, backlog, .. } if waiting.len() <= *backlog) {

@@ -152,6 +152,9 @@ pub enum Segment {
     Reset {
         /// Its direction.
         link: Link,
+        /// The number after that of the sender's last segment, or 0 if it only answers a segment. A receiver that
+        /// lacks an earlier one answers with an acknowledgement, and waits for the next reset, as in RFC 5961.
+        number: u32,
     },
     /// A datagram.
     Datagram {
@@ -201,7 +204,7 @@ impl Segment {
             Self::Datagram { ports: [from, to], way, .. } => Some(Self::Unreachable { ports: [to, from], way }),
             Self::Echo { way, ref bytes } => icmp::reply(way, &bytes.0),
             _ if self.acknowledges_last_end() => None,
-            _ => self.link().map(|link| Self::Reset { link: link.reverse() }),
+            _ => self.link().map(|link| Self::Reset { link: link.reverse(), number: 0 }),
         }
     }
 
@@ -219,7 +222,7 @@ impl Segment {
             Self::Open { link, .. } => (0_u8, link, 0),
             Self::Data { link, number, .. } | Self::End { link, number, .. } => (1, link, number),
             Self::Read { link, progress } => (2, link, progress.next),
-            Self::Reset { link } | Self::HostUnreachable { link } => (3, link, 0),
+            Self::Reset { link, .. } | Self::HostUnreachable { link } => (3, link, 0),
             Self::Datagram { .. } | Self::Echo { .. } | Self::Unreachable { .. } => return None,
         };
         let key = content_hash(&(kind, link.connection, link.is_back, number));
@@ -255,7 +258,7 @@ impl Segment {
             | Self::Data { link, .. }
             | Self::End { link, .. }
             | Self::Read { link, .. }
-            | Self::Reset { link }
+            | Self::Reset { link, .. }
             | Self::HostUnreachable { link } => Some(link),
             Self::Datagram { .. } | Self::Echo { .. } | Self::Unreachable { .. } => None,
         }
@@ -273,7 +276,7 @@ impl Debug for Segment {
             }
             Self::Read { link, progress } => write!(f, "Read {link:?} before #{}", progress.next),
             Self::Echo { bytes, .. } => write!(f, "Echo of ICMP type {}", bytes.0[0]),
-            Self::Reset { link } => write!(f, "Reset {link:?}"),
+            Self::Reset { link, .. } => write!(f, "Reset {link:?}"),
             Self::HostUnreachable { link } => write!(f, "HostUnreachable {link:?}"),
             Self::Datagram { ports: [from, to], bytes, .. } => write!(f, "Datagram {from} to {to} {bytes:?}"),
             Self::Unreachable { ports: [from, to], .. } => write!(f, "Unreachable {from} from {to}"),

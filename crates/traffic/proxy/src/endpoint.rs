@@ -101,6 +101,10 @@ impl Endpoint {
             Segment::Data { number, progress, bytes, .. } => (progress, Some((*number, Item::Data(bytes.0.clone())))),
             Segment::End { number, progress, .. } => (progress, Some((*number, Item::End))),
             Segment::Read { progress, .. } => (progress, None),
+            Segment::Reset { number, .. } if self.state == State::Open && self.next_in < *number => {
+                self.owes_ack = true;
+                return (Vec::new(), None);
+            }
             Segment::Reset { .. } | Segment::HostUnreachable { .. } => {
                 self.state = State::Closed;
                 return (Vec::new(), Some(Item::Reset));
@@ -143,7 +147,7 @@ impl Endpoint {
         Some(match item {
             Item::Data(bytes) => Segment::Data { link, number, progress, bytes: Bytes(bytes), label: None },
             Item::End => Segment::End { link, number, progress },
-            Item::Reset => Segment::Reset { link },
+            Item::Reset => Segment::Reset { link, number: 0 },
         })
     }
 

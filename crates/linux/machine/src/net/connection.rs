@@ -302,7 +302,7 @@ impl Connection {
     /// Breaks the connection, and tells the other side.
     fn reset(&mut self, error: c_int, sent: &mut Sent) {
         if !self.is_broken {
-            self.emit(Segment::Reset { link: self.link }, sent);
+            self.emit(Segment::Reset { link: self.link, number: self.outgoing.next_number() }, sent);
         }
         self.fail(error);
     }
@@ -346,6 +346,10 @@ impl Connection {
         }
         self.keep_alive.hear(now);
         let (link, progress, item) = match segment {
+            Segment::Reset { number, .. } if self.has_peer() && self.incoming.lacks_one_before(number) => {
+                self.incoming.owes_answer = true;
+                return;
+            }
             Segment::Reset { .. } => return self.break_off(),
             Segment::HostUnreachable { .. } if self.is_unreachable(now) => return self.fail(EHOSTUNREACH),
             Segment::Echo { .. }
@@ -364,7 +368,7 @@ impl Connection {
         };
         if self.is_broken {
             // The news that it is may be lost.
-            return self.emit(Segment::Reset { link: self.link }, sent);
+            return self.emit(Segment::Reset { link: self.link, number: 0 }, sent);
         }
         if link.token != 0 && !self.is_established {
             self.establish(link, progress, now);

@@ -63,6 +63,11 @@ impl Incoming {
         number < self.next
     }
 
+    /// Whether a segment before the one with this number has not arrived.
+    pub(super) fn lacks_one_before(&self, number: u32) -> bool {
+        self.next < number
+    }
+
     /// The program sends data.
     pub(super) fn note_reply(&mut self, now: u64) {
         self.is_interactive |= self.data_at.is_some_and(|at| now - at < ACK_DELAY);

@@ -215,7 +215,7 @@ impl Sockets {
     /// Takes the delayed segments that arrive now.
     pub(crate) fn take_due(&mut self, observe: &mut dyn FnMut(Passage, &Segment)) -> Vec<Segment> {
         for connection in std::mem::take(&mut self.loopback.broken) {
-            let reset = Segment::Reset { link: Link { connection, token: 0, is_back: true } };
+            let reset = Segment::Reset { link: Link { connection, token: 0, is_back: true }, number: 0 };
             observe(Passage::Departure, &reset);
             observe(Passage::Arrival, &reset);
         }

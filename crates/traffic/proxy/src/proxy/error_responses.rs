@@ -115,7 +115,7 @@ impl Proxy {
         let (link, progress, wait) = (server.link, server.progress(), RESEND_AFTER.times(1 << error.fins));
         error.fins += 1;
         // Some servers execute a head that a FIN has cut short.
-        self.inject(connection, connection.error.has_partial_head.then_some(Segment::Reset { link }));
+        self.inject(connection, connection.error.has_partial_head.then_some(Segment::Reset { link, number: 0 }));
         // Segments that have overtaken the head wait in the server's socket. A FIN with the same number replaces each.
         for number in connection.error.passed.clone().rev() {
             self.inject(connection, Some(Segment::End { link, number, progress }));

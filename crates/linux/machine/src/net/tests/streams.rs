@@ -119,6 +119,21 @@ fn an_address_that_a_machine_has_left_is_unreachable_after_three_seconds() {
 }
 
 #[test]
+fn a_reset_that_overtakes_an_answer_does_not_destroy_it() {
+    for random in 0..20 {
+        let mut network = Network::connected(random);
+        // A round trip takes longer than segments differ.
+        network.delay = SECOND / 50;
+        network.write(0, b"unread").unwrap();
+        network.run(SECOND);
+        network.write(1, b"answer").unwrap();
+        network.close(1);
+        network.run(SECOND);
+        assert_eq!([network.read(0, 9), network.read(0, 9)], [Ok(b"answer".to_vec()), Err(Some(ECONNRESET))]);
+    }
+}
+
+#[test]
 fn a_reset_is_noticed_at_once_and_a_silent_one_only_by_a_timeout() {
     for (silent, error) in [(false, ECONNRESET), (true, ETIMEDOUT)] {
         let mut network = Network::connected(1);

@@ -30,6 +30,23 @@ impl Network {
 }
 
 #[test]
+fn a_response_arrives_although_the_reset_for_an_unread_request_overtakes_it() {
+    on_each_network(|net| {
+        let client = net.request(POST);
+        net.proxy.admit(CallId(0), net.now);
+        let (_, server) = net.accept(API).unwrap();
+        net.wait(2);
+        net.machines[API.index()].write(server, CREATED.as_bytes()).unwrap();
+        net.machines[API.index()].close(server).unwrap();
+        net.collect();
+        for (at, _, segment) in &mut net.flying {
+            *at = net.now + Span::us(if matches!(segment, Segment::Reset { .. }) { 50 } else { 60 });
+        }
+        assert!(net.release(0, client).starts_with(CREATED));
+    });
+}
+
+#[test]
 fn the_server_sees_nothing_of_waiting_and_unused_connections() {
     on_each_network(|net| {
         let (client, _unused) = (net.request(POST), net.request(""));
