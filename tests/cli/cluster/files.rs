@@ -84,3 +84,10 @@ fn the_printed_scenario_is_swept() {
     assert!(!said.unwrapped().contains(" 120 100 %"), "{}", said.out);
     assert!(lab.path("reports/cluster-crashes/index.html").is_file());
 }
+
+#[test]
+fn results_can_be_merged_without_a_printed_scenario() {
+    let Some(lab) = with_store("stale") else { return };
+    assert_says(&cluster(&lab, &format!("{ONE_SEED} --results results.json"), &HTTP), 1, &[]);
+    assert_says(&lab.run(&["merge", "results.json"]), 1, &["VIOLATED: linearizable"]);
+}

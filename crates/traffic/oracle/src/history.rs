@@ -281,7 +281,7 @@ mod tests {
         assert_eq!(add(&mut history, SUITE, 2, Some(0)), None);
         assert_eq!(outages(&history, SUITE), [Tried(1), Untried, Failed]);
         let joint = add(&mut history, SUITE, 1, None).unwrap();
-        assert_eq!((joint.earlier_commands, joint.changed_routes, joint.runs, joint.planned_runs), (1, 0, 2, 8));
+        assert_eq!((joint.earlier_commands, joint.changed_routes, joint.runs, joint.planned_runs), (1, 0, 2, 9));
         assert_eq!(outages(&history, SUITE), [Tried(1), Untried, Tried(2)]);
     }
 

@@ -21,7 +21,7 @@ pub struct StoreTest {
     pub has_mixtures: bool,
     /// The services to which clients send no requests.
     pub unasked: Vec<String>,
-    /// The text of its scenario, if these are the results of a shard and no file has that.
+    /// The text of its scenario, if these results may be merged and no file has that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scenario: Option<String>,
 }

@@ -119,7 +119,8 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     progress.finish();
     let mut results = ended?.into_results();
     results.corpus = corpus;
-    if let Some(store) = results.scenarios[0].store.as_mut().filter(|_| options.shard.is_some()) {
+    let may_be_merged = options.shard.is_some() || options.outputs.results.is_some();
+    if let Some(store) = results.scenarios[0].store.as_mut().filter(|_| may_be_merged) {
         store.scenario = Some(cluster.scenario(args));
     }
     console.print(&text::details(&results.scenarios[0], options.outputs.verbose, console.format()));

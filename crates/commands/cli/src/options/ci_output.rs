@@ -18,7 +18,7 @@ use seedstorm_campaign::campaign::Results;
 pub(crate) struct CiOutput {
     /// Write the results to this JSON file, which `merge` can read
     #[arg(long, value_name = "FILE")]
-    results: Option<PathBuf>,
+    pub(crate) results: Option<PathBuf>,
     /// Write a JUnit XML report to this file
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,

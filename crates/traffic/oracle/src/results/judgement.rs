@@ -53,7 +53,9 @@ impl Unjudged {
     #[must_use]
     pub const fn words(self) -> [&'static str; 2] {
         match self {
-            Self::NotTried | Self::Unrelated => ["not tried yet", "allow more time with --for"],
+            Self::NotTried | Self::Unrelated => {
+                ["their faults or races are not tried yet", "allow more time with --for"]
+            }
             Self::Inconclusive => ["no run gave a verdict", "see the notes"],
             Self::HiddenRows => ["their rows are hidden", "turn row-level security off for the tests"],
             Self::UnreadableTable => ["a table cannot be compared", "give it a primary key and at most 2,000 rows"],

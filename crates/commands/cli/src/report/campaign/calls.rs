@@ -62,7 +62,9 @@ fn about(seconds: u64) -> String {
 /// What there is to test.
 pub(crate) fn workload_text(Workload { tests, calls, runs }: Workload) -> String {
     let tests = if tests == 0 { String::new() } else { format!("{}; ", plural(tests, "test")) };
-    format!("{tests}{} to break in {}", plural(calls, "call"), plural(runs, "run"))
+    // Pairs are not counted, so `--faults races` may have no runs.
+    let runs = if runs == 0 { String::new() } else { format!(" in {}", plural(runs, "run")) };
+    format!("{tests}{} to break{runs}", plural(calls, "call"))
 }
 
 /// Why there is no call to break.
@@ -123,7 +125,11 @@ fn joint_text(JointCoverage { earlier_commands, changed_routes, runs, planned_ru
     };
     let together = match planned_runs {
         0 => String::new(),
-        _ => format!("; together they have made {} of {}", count(runs), plural(planned_runs, "run")),
+        _ => format!(
+            "; together they have made {} of {}, but only this command's runs are judged",
+            count(runs),
+            plural(planned_runs, "run")
+        ),
     };
     format!("ordered by the results of {}{first}{together}", plural(earlier_commands.into(), "earlier command"))
 }
@@ -217,7 +223,8 @@ fn own_coverage(scenario: &ScenarioResults) -> Option<String> {
         line += &format!("; ignored {} from injected errors", plural(excused, "test failure"));
     }
     if inconclusive > 0 {
-        line += &format!("; {} of {} gave no verdict", count(inconclusive), plural(attempts, "run"));
+        let or_else = if calls.unconfirmed.is_empty() { "" } else { " or are unconfirmed" };
+        line += &format!("; {} of {} gave no verdict{or_else}", count(inconclusive), plural(attempts, "run"));
     }
     if remaining > 0 && scenario.incomplete.is_none() {
         // Otherwise an interrupt or --fail-fast has ended the command.
