@@ -128,6 +128,8 @@ pub struct Content {
     pub is_failure: bool,
     /// Whether its body is HTML or XML, which may report a failure in any words.
     pub is_markup: bool,
+    /// Whether its body is JSON's `null`.
+    pub is_null: bool,
     /// A hash of the route of a redirect, or else of the format of the body and of a status code in it. It is the same
     /// whenever one request succeeds.
     pub outline: u32,

@@ -49,14 +49,15 @@ fn outline(start: &[u8]) -> u32 {
 pub(crate) fn of_body(start: &[u8], text: &str, is_write: bool) -> Content {
     let body = text.trim_start();
     let is_failure = top_level_members(body).iter().any(|field| admits_failure(field, is_write));
-    Content { is_failure, is_markup: body.starts_with('<'), outline: outline(start), form: None }
+    let is_null = body.trim_end() == "null";
+    Content { is_failure, is_markup: body.starts_with('<'), is_null, outline: outline(start), form: None }
 }
 
 /// The content of a redirect to this location.
 pub(crate) fn of_redirect(location: &str) -> Content {
     let is_failure = location.split(['?', '&', '#']).skip(1).any(|it| it.split('=').next() == Some("error"));
     let route = Routes::default().route(location.split('#').next().unwrap_or_default());
-    Content { is_failure, is_markup: false, outline: Digest::of(&route).0 as u32, form: None }
+    Content { is_failure, outline: Digest::of(&route).0 as u32, ..Content::default() }
 }
 
 /// A hash of the identifier of what a POST has created: its location, or else the first member of the body whose name

@@ -14,7 +14,8 @@ use crate::results::{Injection, Rule};
 const MOST_TESTS: usize = 3;
 
 pub(super) fn check(run: Comparison<'_>) -> Vec<Objection> {
-    let is_deceptive = run.claims_success() && !is_rejected_at_once(run) && !may_have_lost_session(run);
+    let claims_success = run.claims_success() || has_emptied_answer(run);
+    let is_deceptive = claims_success && !is_rejected_at_once(run) && !may_have_lost_session(run);
     let mut tests = if is_deceptive { unexcused(run) } else { Vec::new() };
     // A retry calls a mock once more. An uncaught exception ends any test.
     let is_harmless = |it: &TestFailure| it.is_uncaught || it.counts_calls && run.has_repeated_call();
@@ -25,6 +26,12 @@ pub(super) fn check(run: Comparison<'_>) -> Vec<Objection> {
     tests.into_iter().take(MOST_TESTS).filter_map(|test| objection(run, test)).collect()
 }
 
+/// A handler in Go that ignores an error answers with its usual status, and with `null` instead of its object.
+fn has_emptied_answer(run: Comparison<'_>) -> bool {
+    let has_usual_status = run.step.has_succeeded() && run.answer() == run.usual.answer;
+    run.step.is_mutating() && has_usual_status && run.step.content.is_null && !run.has_usual_answer()
+}
+
 /// A server that has finished its work and has restarted may have forgotten the test's login, which is no lost effect.
 fn may_have_lost_session(run: Comparison<'_>) -> bool {
     let is_of_server = run.record.strikes.first.as_ref().is_some_and(|it| it.caller == run.step.request.callee);
@@ -32,8 +39,8 @@ fn may_have_lost_session(run: Comparison<'_>) -> bool {
 }
 
 /// Whether the test has seen in the response itself that something went wrong, so that it was not deceived. That
-/// applies to a page, which shows errors under the status 200, and to a text whose writes are all committed. JSON is
-/// compared with the usual answer instead, so a new object with the number 0 is a false success.
+/// applies to a page, which shows errors under the status 200, to an unusual `null`, and to a text whose writes are all
+/// committed. Other JSON is compared with the usual answer instead, so an object with the number 0 is a false success.
 fn is_rejected_at_once(run: Comparison<'_>) -> bool {
     let is_read = run.record.strikes.first.as_ref().is_some_and(|broken| broken.call.kind == CallKind::Read);
     let has_all_writes = !run.expected_writes().is_empty() && run.missing_writes().is_empty();
@@ -41,7 +48,7 @@ fn is_rejected_at_once(run: Comparison<'_>) -> bool {
     let has_failed_first = |test: &&TestRun| {
         run.step.tests.iter().all(|name| *name == test.name) && next.is_none_or(|step| test.ended <= step.began)
     };
-    (run.step.content.is_markup || is_read && has_all_writes && run.usual.form.is_none())
+    (run.step.content.is_markup || has_emptied_answer(run) || is_read && has_all_writes && run.usual.form.is_none())
         && !run.step.is_read_directly
         && run.step.activity.calls.iter().all(|call| call.seen.callee != run.step.request.caller)
         && run.new_failures().iter().any(has_failed_first)

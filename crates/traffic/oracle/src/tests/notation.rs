@@ -281,6 +281,7 @@ impl Parser {
             content: Content {
                 is_failure: flags.take("failure in body"),
                 is_markup: flags.take("html"),
+                is_null: flags.take("null"),
                 outline: flags.take_value("outline").map_or(Ok(0), value)?,
                 form: flags
                     .take_value("members")

@@ -207,13 +207,12 @@ fn of_broken_call<'a>(group: &FindingGroup<'a>, scenario: &ScenarioResults) -> E
 fn of_similar_warnings<'a>(group: &FindingGroup<'a>, scenario: &ScenarioResults) -> Entry<'a> {
     let parts: Vec<Entry<'a>> = group.0.iter().map(|&it| of_broken_call(&FindingGroup(vec![it]), scenario)).collect();
     let (mut entry, rule) = (parts[0].clone(), group.0[0].rule);
+    let routes: Vec<&str> = group.0.iter().take(1 + NAMED_ROUTES).map(|finding| &*finding.route).collect();
     if rule.is_noisy() {
         entry.title = format!("{} in {}", rule.name(), plural(parts.len() as u64, "route"));
-        return Entry { summary: format!("the first is {}", group.0[0].route), parts, ..entry };
-    }
-    let routes: Vec<&str> = group.0.iter().skip(1).take(NAMED_ROUTES).map(|finding| &*finding.route).collect();
-    if !routes.is_empty() {
-        entry.summary += &format!("; also in {}", routes.join(", "));
+        entry.summary = routes.join(", ");
+    } else if routes.len() > 1 {
+        entry.summary += &format!("; also in {}", routes[1..].join(", "));
     }
     if parts.len() > 1 + NAMED_ROUTES {
         entry.summary += &format!(" and {}", plural((parts.len() - 1 - NAMED_ROUTES) as u64, "more route"));

@@ -18,6 +18,14 @@ const HIDDEN_FAULT: &str = "PUT /price -> 200; api>redis DEL price [broken]";
 const FOUND: &str = "false_success (a)";
 
 #[test]
+fn null_instead_of_an_object_deceives_a_test_that_goes_on() {
+    let run = edit(STALE_PRICE, "PUT /price -> 200", "PUT /price -> 200 [outline 2, null]");
+    check(PRICE, &run, FOUND);
+    check(PRICE, &edit(&run, "GET /price -> 200", ""), "");
+    check(PRICE, &edit(&run, ", null", ""), "");
+}
+
+#[test]
 fn a_swallowed_error_makes_a_test_fail() {
     check(
         "test a; POST /orders -> 201; api>db INSERT INTO orders; GET /orders -> 200; pass a",
