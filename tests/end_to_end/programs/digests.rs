@@ -7,16 +7,16 @@ use super::{Run, WITHOUT_LIBC, application, application_of, build, store};
 use crate::project::{Project, effective_faults, number, text};
 
 /// The value of `ENGINE` in `crates/applications/program/src/context/environment.rs` for which `DIGESTS` holds.
-const PINNED_ENGINE: u64 = 10;
+const PINNED_ENGINE: u64 = 11;
 const DIGESTS: &str = "
-pinned.yaml 5b823c43b93510e57ee93649a7e0a86c
-clients.yaml beaa83bd0bd88946dc2548e93bbe6072
-store.yaml, seed 0 0fe5d2c6ef2d68aa3e3ee3e0577d7782
-store.yaml, seed 1 969beee8e0cb363a28862a63f16b271c
-store.yaml, seed 2 0d8763a6b41958f05ea184e8e62e1713
-store.yaml, seed 3 78f78335109b18fd6944dcff1e8764d3
-store.yaml, seed 4 12b9fcafa479eeae8915128659fd3ef5
-store.yaml, seed 5 55d5c20092359ccbc0f64342f70938d8
+pinned.yaml 235a62e86ee3632deaf7b872ec560fab
+clients.yaml f6d249af53452c0d2ab008745ee2f48c
+store.yaml, seed 0 d08bf953e231c3ca4bf189d0af9c87cf
+store.yaml, seed 1 b03f3c39142e015fc9cf029ae97cc558
+store.yaml, seed 2 0bf0b0dcfd7287f8ccdf4d98eb8a5283
+store.yaml, seed 3 b30b3f7b18e96da7bdb92fb1ca8face3
+store.yaml, seed 4 5e67a55b27ffc82c1a224154f75e2716
+store.yaml, seed 5 6d2b87d6f76f377b99cc781eda4269e6
 ";
 
 const PINNED: &str = include_str!("pinned.yaml");

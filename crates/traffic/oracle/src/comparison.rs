@@ -44,6 +44,14 @@ impl<'a> Comparison<'a> {
         self.step.is_mutating() && self.step.has_succeeded() && self.has_usual_answer()
     }
 
+    /// Whether the step lacks a write, and has answered with its usual status and `null` instead of its object. A
+    /// handler in Go does that if it ignores an error.
+    pub(crate) fn has_emptied_answer(self) -> bool {
+        let has_usual_status = self.step.has_succeeded() && self.answer() == self.usual.answer;
+        let is_emptied = self.step.content.is_null && !self.has_usual_answer();
+        self.step.is_mutating() && has_usual_status && is_emptied && !self.missing_writes().is_empty()
+    }
+
     /// The writes that the step should commit. There are none if they cannot be told from those of another request.
     pub(crate) fn expected_writes(self) -> &'a [UsualWrite] {
         if self.step.is_overlapped { &[] } else { &self.usual.writes }
@@ -122,7 +130,7 @@ impl<'a> Comparison<'a> {
     /// Whether the step claims success, although the broken call was not repeated or its writes differ.
     pub(crate) fn hides_fault(self) -> bool {
         let has_usual_writes = self.expected_writes().iter().all(|it| self.count_in(self.step, it) == it.count);
-        self.claims_success() && !(has_usual_writes && self.has_repeated_call())
+        self.claims_success() && !(has_usual_writes && self.has_repeated_call()) || self.has_emptied_answer()
     }
 
     /// Whether a longer freeze could change what a screening run shows.

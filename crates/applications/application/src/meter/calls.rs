@@ -308,6 +308,8 @@ impl Calls {
         let is_patient = connection.token.is_some() || now.since(connection.opened_at) < UNREACHABLE_AFTER;
         match segment {
             Segment::HostUnreachable { .. } if is_patient => return,
+            // The client ignores a reset that has overtaken data.
+            Segment::Reset { number, .. } if connection.token.is_some() && connection.received + 1 < *number => return,
             Segment::Reset { .. } | Segment::HostUnreachable { .. } => return self.on_reset(connection, now),
             _ => {}
         }

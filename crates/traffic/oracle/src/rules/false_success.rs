@@ -14,7 +14,7 @@ use crate::results::{Injection, Rule};
 const MOST_TESTS: usize = 3;
 
 pub(super) fn check(run: Comparison<'_>) -> Vec<Objection> {
-    let claims_success = run.claims_success() || has_emptied_answer(run);
+    let claims_success = run.claims_success() || run.has_emptied_answer();
     let is_deceptive = claims_success && !is_rejected_at_once(run) && !may_have_lost_session(run);
     let mut tests = if is_deceptive { unexcused(run) } else { Vec::new() };
     // A retry calls a mock once more. An uncaught exception ends any test.
@@ -24,12 +24,6 @@ pub(super) fn check(run: Comparison<'_>) -> Vec<Objection> {
         tests.retain(|test| test.name == *name);
     }
     tests.into_iter().take(MOST_TESTS).filter_map(|test| objection(run, test)).collect()
-}
-
-/// A handler in Go that ignores an error answers with its usual status, and with `null` instead of its object.
-fn has_emptied_answer(run: Comparison<'_>) -> bool {
-    let has_usual_status = run.step.has_succeeded() && run.answer() == run.usual.answer;
-    run.step.is_mutating() && has_usual_status && run.step.content.is_null && !run.has_usual_answer()
 }
 
 /// A server that has finished its work and has restarted may have forgotten the test's login, which is no lost effect.
@@ -48,7 +42,7 @@ fn is_rejected_at_once(run: Comparison<'_>) -> bool {
     let has_failed_first = |test: &&TestRun| {
         run.step.tests.iter().all(|name| *name == test.name) && next.is_none_or(|step| test.ended <= step.began)
     };
-    (run.step.content.is_markup || has_emptied_answer(run) || is_read && has_all_writes && run.usual.form.is_none())
+    (run.step.content.is_markup || run.has_emptied_answer() || is_read && has_all_writes && run.usual.form.is_none())
         && !run.step.is_read_directly
         && run.step.activity.calls.iter().all(|call| call.seen.callee != run.step.request.caller)
         && run.new_failures().iter().any(has_failed_first)

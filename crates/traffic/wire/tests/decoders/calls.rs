@@ -255,6 +255,7 @@ fn failures_under_the_status_200_are_recognised() {
             assert_eq!(http_reply(request, "200 OK", sent).content.is_failure, is_failure, "{body}");
         }
     }
+    assert_eq!([&b"null\n"[..], b"{}"].map(|body| http_reply("", "200 OK", body).content.is_null), [true, false]);
 }
 
 #[test]

@@ -40,6 +40,24 @@ fn a_stalled_body_is_a_failure_but_a_stream_of_events_is_not() {
 }
 
 #[test]
+fn a_reset_that_overtakes_the_response_is_no_failure() {
+    let (link, progress) = (Link { connection: 1, token: 0, is_back: false }, Progress::default());
+    let data =
+        |link, bytes: &[u8]| Segment::Data { link, number: 1, progress, bytes: Bytes(bytes.into()), label: None };
+    let mut calls = Calls::default();
+    for segment in [
+        Segment::Open { link, ports: [40_000, 80], way: Way::Network, progress },
+        Segment::Read { link: link.reverse(), progress },
+        data(link, b"GET / HTTP/1.1\r\n\r\n"),
+        Segment::Reset { link: link.reverse(), number: 2 },
+        data(link.reverse(), b"HTTP/1.1 204 No Content\r\n\r\n"),
+    ] {
+        calls.on_segment(Time::ZERO, [NodeId(0), NodeId(1)], !segment.link().unwrap().is_back, &segment);
+    }
+    assert!(matches!(calls.notices.last(), Some(Notice::Ended(_, End::Answered(Answer::Http(204)), _))));
+}
+
+#[test]
 fn a_cancelled_stream_ends_at_once() {
     let request = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\x02\x01\x05\0\0\0\x01\x82\x84";
     let cancel = b"\0\0\x04\x03\0\0\0\0\x01\0\0\0\x08";

@@ -2,8 +2,9 @@
 
 /// The old name of each page, and the link to its section. `docs/book.toml` has the same redirects for the book.
 const MOVED: &[(&str, &str)] = &[
-    ("explanation/build", "explanation/speed#build-times"),
+    ("explanation/build", "how-to/install#build-from-source"),
     ("explanation/explored", "reference/explore#results-of-model-checking"),
+    ("explanation/speed", "programs/snapshots#what-a-seed-costs"),
     ("how-to/cluster", "tutorials/ci#run-a-campaign-on-a-compute-cluster"),
     ("how-to/crate", "how-to/rust#test-a-consensus-crate"),
     ("how-to/explain", "how-to/rust#explain-your-protocols-violations"),
