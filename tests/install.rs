@@ -97,6 +97,21 @@ fn use_program(installed: &Path) {
     assert!(folder.path().join("reports/raft-crashes/index.html").is_file());
     if cfg!(all(target_os = "linux", target_arch = "x86_64")) {
         assert!(ends_with(0, &mut seedstorm("test --seeds 1 -- true")).contains("HOLDS: no failure in 1 seed"));
+        use_cluster(installed);
+    }
+}
+
+/// Tests two nodes that do not replicate their writes.
+fn use_cluster(installed: &Path) {
+    if require("/usr/bin/python3") {
+        let folder = TempDir::new().unwrap();
+        for file in ["Procfile", "store.py"] {
+            fs::copy(root().join("tests/stored/cluster").join(file), folder.path().join(file)).unwrap();
+        }
+        let arguments = "cluster Procfile --ports 7000,7001 --seeds 1 --no-shrink";
+        let mut cluster = program(installed.join("bin/seedstorm"), folder.path(), arguments);
+        let found = ends_with(1, cluster.args(["--put", "PUT /{key} {value}", "--get", "GET /{key}"]));
+        assert!(found.contains("VIOLATED: linearizable"), "{found}");
     }
 }
 

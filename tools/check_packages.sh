@@ -63,6 +63,19 @@ TIMEFORMAT='from the wheel to the first verdict: %1R s'
 time first_verdict
 check wheel "$work/wheel/bin/seedstorm"
 
+# says TEXT ARGUMENT...: the wheel's program must print this text. It runs beside a store that does not replicate.
+says() {
+  local printed
+  printed=$(cd "$work/store" && env -i PATH=/usr/bin:/bin HOME="$work" "$work/wheel/bin/seedstorm" "${@:2}" 2>&1) || true
+  [[ $printed == *"$1"* ]] || fail "wheel: \`${*:2}\` has not printed \`$1\`, but: $printed"
+}
+cp -R "$root/tests/stored/cluster" "$work/store"
+says reports/raft-crashes/index.html sweep raft --vary crashes=0,30 --seeds 2
+if require x86-64 test "$(uname -m)" = x86_64 && require /usr/bin/python3; then
+  says "VIOLATED: linearizable" cluster Procfile --ports 7000,7001 --seeds 1 --no-shrink --put 'PUT /{key} {value}' --get 'GET /{key}'
+  says "HOLDS: no failure in 1 seed" test --seeds 1 -- true
+fi
+
 mkdir "$work/tarball"
 tar -C "$work/tarball" --strip-components=1 -xzf "$(package tar.gz)"
 check tarball "$work/tarball/seedstorm"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks that what users stored or wrote with 0.6.0, 0.5.0 and the released commits 3420fd6, 7d0cfa1d and d9cf7768 still works.
+# Checks that what users stored or wrote with 0.5.0 to 0.7.0 and the released commits 3420fd6, 7d0cfa1d and d9cf7768 still works.
 #
 #     check.sh files PROGRAM   runs the stored files with this build of seedstorm
 #     check.sh code            builds and tests the crates in code/ against this checkout, in its target directory
@@ -17,7 +17,8 @@
 #   programs/       installed programs, client programs, a Maelstrom node, and their reproducers (7d0cfa1d)
 #   applications/   Compose files with a test that tolerates faults, their reproducers, and a packed image (d9cf7768)
 #   suites/         a project for `test`, with a reproducer, a corpus, shards, accepted findings and a sweep (0.5.0)
-#   races/          a project with a race of two requests, with a reproducer, a corpus and results (0.6.0)
+#   races/          a project with a race of two requests, with a reproducer, a corpus and results (0.6.0 and 0.7.0)
+#   cluster/        a store for `cluster`, with its printed scenario, a reproducer, a corpus and results (0.7.0)
 #   expected/       the exit code and the verdict of each command
 #
 # Runs of state machines must equal those of 7d0cfa1d, event for event. One Raft reproducer of 3420fd6 predates a
@@ -113,6 +114,7 @@ check_state_machines() {
   expect reproducer-fails "$seedstorm" replay reproducers/raft-incomplete-leader.reproducer.json --json
   expect reproducer-0.5 "$seedstorm" replay reproducers/raft-0.5.reproducer.json --json
   expect reproducer-0.6 "$seedstorm" replay reproducers/paxos-0.6.reproducer.json --json
+  expect reproducer-0.7 "$seedstorm" replay reproducers/raft-0.7.reproducer.json --json
   expect corpus "$seedstorm" gate --corpus corpus --json
   expect merge "$seedstorm" merge shards --json
   expect history-kv "$seedstorm" history histories/kv.edn --json
@@ -123,6 +125,7 @@ check_state_machines() {
     --initial 100 --json
   expect sweep "$seedstorm" sweep sweep/loss.json --out sweep/new --baseline sweep/results/cells.json --json
   expect sweep-in-turn "$seedstorm" sweep sweep/in-turn.json --out sweep/new-in-turn --baseline sweep/in-turn/cells.json --json
+  expect sweep-spread "$seedstorm" sweep sweep/spread.json --out sweep/new-spread --baseline sweep/spread/cells.json --json
   expect resume "$seedstorm" sweep sweep/loss.json --out sweep/results --json
   expect model-holds "$seedstorm" explore models/small-model-holds.json --json
   expect reproducer-model "$seedstorm" replay models/small-model.reproducer.json --json
@@ -151,6 +154,11 @@ check_programs() {
   done
   tar -xf packed.tar
   expect reproducer-program-packed "$seedstorm" replay p/run.reproducer.json --json
+  cd ../cluster || exit 1
+  expect program-cluster "$seedstorm" run cluster.yaml --seed 0 --json
+  expect reproducer-program-cluster "$seedstorm" replay stale-read.reproducer.json --json
+  expect program-cluster-corpus "$seedstorm" gate --corpus regressions --json
+  expect program-cluster-merge "$seedstorm" merge results.json --json
   cd ../suites || exit 1
   if require redis-server && require /usr/lib/python3/dist-packages/redis; then
     expect reproducer-program-suite "$seedstorm" replay lost-note.reproducer.json --json
@@ -162,6 +170,9 @@ check_programs() {
     expect reproducer-program-race "$seedstorm" replay lost-like.reproducer.json --json
     expect program-race-corpus "$seedstorm" test --corpus regressions --corpus-only
     expect program-race-merge "$seedstorm" merge results.json --json
+    expect reproducer-program-race-0.7 "$seedstorm" replay lost-like-0.7.reproducer.json --json
+    expect program-race-merge-0.7 "$seedstorm" merge results-0.7.json --json
+    expect program-race-accepted "$seedstorm" test --faults races --accept-file accepted.txt --recheck-every 0
   fi
 }
 
