@@ -84,6 +84,14 @@ fn unseen(runner: &dyn Runner, campaigns: &[Campaign]) -> Vec<&'static str> {
     runner.names().facts.iter().copied().filter(|fact| !seen.contains(fact)).collect()
 }
 
+/// Most operations of this scenario are due before the first election.
+#[test]
+fn stored_frequencies_of_latencies_include_the_start_up() {
+    let file = scenarios().into_iter().find(|file| file.ends_with("raft/handovers.json")).unwrap();
+    let Campaign { check, tally, .. } = Campaign::start(&file, 10).unwrap();
+    assert_eq!(check.missing(&tally), []);
+}
+
 #[test]
 fn the_correct_code_is_clean() {
     let only = std::env::var("ONLY").unwrap_or_default();

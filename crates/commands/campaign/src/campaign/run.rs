@@ -283,7 +283,10 @@ impl SeedResult {
             by_operation: outcome.by_operation.clone(),
             warnings: outcome.warnings(),
             restarts: restarts::of_run(seed, None, outcome),
-            latency: median(&outcome.clients.service_time.ended),
+            // Stored frequencies include the start-up.
+            latency: median(
+                [&outcome.clients.start_up_service_times[..], &outcome.clients.service_time.ended].concat(),
+            ),
             settings: Vec::new(),
             assertions: outcome.assertions.clone(),
             suite: None,
@@ -340,8 +343,7 @@ impl SeedResult {
     }
 }
 
-fn median(times: &[Span]) -> Option<Span> {
-    let mut times = times.to_vec();
+fn median(mut times: Vec<Span>) -> Option<Span> {
     let middle = times.len() / 2;
     (!times.is_empty()).then(|| *times.select_nth_unstable(middle).1)
 }

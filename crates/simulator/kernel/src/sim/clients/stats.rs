@@ -142,8 +142,10 @@ impl ClientStats {
         let outages = self.service.outages([start, observed]);
         let whole = observed.since(start);
         let unanswered = due as usize - latencies.len();
-        let answers = self.answers.iter().filter(|answer| answer.wait.due >= start);
-        let service_times = answers.map(|answer| answer.wait.ended.since(answer.invoked)).collect();
+        let service_times = |is_in_start_up: bool| {
+            let answers = self.answers.iter().filter(|answer| (answer.wait.due < start) == is_in_start_up);
+            answers.map(|answer| answer.wait.ended.since(answer.invoked)).collect()
+        };
         let served = |outages: &Waits| {
             let lost = outages.ended.iter().chain(&outages.open).map(|outage| outage.0).sum();
             TimeShare { part: Span(whole.0.saturating_sub(lost)), whole }
@@ -161,7 +163,8 @@ impl ClientStats {
             longest_gap: self.longest_gap(start),
             start_up: start.since(Time::ZERO),
             latency: Waits { ended: latencies, open: vec![longest; unanswered] },
-            service_time: Waits { ended: service_times, open: Vec::new() },
+            service_time: Waits { ended: service_times(false), open: Vec::new() },
+            start_up_service_times: service_times(true),
         }
     }
 

@@ -34,6 +34,9 @@ pub struct Availability {
     pub latency: Waits,
     /// The time from the first attempt of an answered operation to its answer.
     pub service_time: Waits,
+    /// The same for the operations that were due during the start-up, which `service_time` leaves out.
+    #[serde(skip)]
+    pub start_up_service_times: Vec<Span>,
     /// The longest time in which clients waited and none got an answer.
     pub longest_gap: Span,
     /// How long the cluster took to start, if it elects a leader and nothing failed before. That is no outage: shares,
