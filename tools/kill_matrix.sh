@@ -5,7 +5,7 @@
 #     tools/kill_matrix.sh PROGRAM [SCENARIO...]
 #     tools/kill_matrix.sh --check
 #
-# The measurement takes 35 processor minutes with 400 seeds. It is needed only if the protocols, the scenarios of the matrix or the pinned
+# The measurement takes 17 processor minutes with 400 seeds. It is needed only if the protocols, the scenarios of the matrix or the pinned
 # digests have changed since the last one. With `--check`, the script only says whether they have, and exits with 1 if so.
 set -euo pipefail
 program=${1:?usage: tools/kill_matrix.sh PROGRAM [SCENARIO...] | --check}
