@@ -114,8 +114,8 @@ impl Rule {
         self > Self::NoAnswer
     }
 
-    /// Whether that line only names their routes. An application without transactions has a partial write in every route, and
-    /// most of them are harmless.
+    /// Whether that line only names their routes. An application without transactions has a partial write in every
+    /// route, and most of them are harmless.
     #[must_use]
     pub fn is_noisy(self) -> bool {
         self == Self::PartialWrite
