@@ -136,7 +136,7 @@ impl<'a> Comparison<'a> {
     /// Whether a longer freeze could change what a screening run shows.
     pub(crate) fn may_change(self) -> bool {
         let is_incomplete = !self.missing_writes().is_empty()
-            && (self.claims_success() || self.has_written() && !self.has_other_write());
+            && (self.claims_success() || self.has_emptied_answer() || self.has_written() && !self.has_other_write());
         let has_effects = self.usual.has_background_work || !self.usual.writes.is_empty();
         is_incomplete || self.claims_success() && has_effects && !self.has_repeated_call()
     }

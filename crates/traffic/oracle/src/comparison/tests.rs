@@ -140,6 +140,14 @@ fn a_success_hides_the_fault_unless_the_call_is_repeated_and_the_writes_are_the_
 }
 
 #[test]
+fn null_instead_of_the_object_hides_the_fault_and_needs_a_long_freeze() {
+    for (body, expected) in [("[outline 2, null]", true), ("[outline 2]", false)] {
+        let case = Case::new(ORDER, &edit(BROKEN, "201", &format!("201 {body}")));
+        assert_eq!((case.comparison().hides_fault(), case.comparison().may_change()), (expected, expected), "{body}");
+    }
+}
+
+#[test]
 fn the_writes_of_an_overlapping_request_show_no_hidden_fault() {
     let case = Case::new(ORDER, "POST /orders -> 201 [overlapped]; api>db SELECT 1 [broken]; api>db SELECT 1");
     assert!(!case.comparison().hides_fault());

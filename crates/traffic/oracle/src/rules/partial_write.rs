@@ -6,7 +6,7 @@ use crate::results::Rule;
 
 pub(super) fn check(run: Comparison<'_>) -> Option<Objection> {
     let (expected, missing) = (run.expected_writes(), run.missing_writes());
-    let is_partial = !missing.is_empty() && (run.has_written() || run.claims_success());
+    let is_partial = !missing.is_empty() && (run.has_written() || run.claims_success()) || run.has_emptied_answer();
     if !is_partial || run.has_other_write() || lost_work::check(run).is_some() || !false_success::check(run).is_empty()
     {
         return None;
@@ -80,6 +80,11 @@ mod tests {
     #[test]
     fn a_success_with_another_body_may_lack_all_of_its_writes() {
         check(ORDER, "POST /orders -> 201 [outline 2]; api>db INSERT INTO orders [broken]", "");
+    }
+
+    #[test]
+    fn null_instead_of_the_object_does_not_excuse_missing_writes() {
+        check(ORDER, "POST /orders -> 201 [outline 2, null]; api>db INSERT INTO orders [broken]", "partial_write");
     }
 
     #[test]

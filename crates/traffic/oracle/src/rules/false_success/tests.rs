@@ -22,7 +22,7 @@ fn null_instead_of_an_object_deceives_a_test_that_goes_on() {
     let usual = "test a; PUT /price -> 200; api>db UPDATE prices; GET /price -> 200; pass a";
     let run = "test a; PUT /price -> 200 [outline 2, null]; api>db UPDATE prices [broken]; GET /price -> 200; fail a";
     check(usual, run, FOUND);
-    check(usual, &edit(run, " GET /price -> 200;", ""), "");
+    check(usual, &edit(run, " GET /price -> 200;", ""), "partial_write");
     check(usual, &edit(run, ", null", ""), "");
     check(usual, &edit(run, " [broken]", "; api>db SELECT 1 [broken]"), "");
 }
