@@ -32,7 +32,7 @@ fn seen(run: impl FnOnce(RunOptions<'_>) -> RunResult) -> String {
 
 #[test]
 fn a_run_in_another_process_returns_and_shows_the_same() {
-    for (file, seed) in [("raft/default", 3), ("heartbeat/phi", 1), ("two_phase/calm", 2)] {
+    for (file, seed) in [("raft/default", 3), ("raft/handovers", 1), ("heartbeat/phi", 1), ("two_phase/calm", 2)] {
         let document = Document::load(format!("scenarios/{file}.json").as_ref()).unwrap();
         let runner = runner_named(BUILT_IN, file.split('/').next().unwrap()).unwrap();
         let (scenario, plan) = prepare(runner, &document, Seed(seed)).unwrap();

@@ -18,7 +18,7 @@ use seedstorm_base::ids::NodeId;
 use seedstorm_base::intern::intern;
 use seedstorm_base::json;
 use seedstorm_base::rng::Seed;
-use seedstorm_base::time::Time;
+use seedstorm_base::time::{Span, Time};
 use seedstorm_history as history;
 use seedstorm_history::{Event, Format};
 use seedstorm_model::fault::{FaultPlan, MessageOverride};
@@ -75,6 +75,7 @@ pub struct NodeState {
 pub struct Done {
     outcome: Outcome,
     course: Course,
+    start_up_service_times: Vec<Span>,
     nodes: Vec<NodeDump>,
     fates: Vec<MessageOverride>,
     history: String,
@@ -247,12 +248,15 @@ impl Done {
             history::write_edn(&mut text, event).expect("names of functions and keywords are constants");
         }
         let history = String::from_utf8(text).expect("EDN is text");
-        Self { course: std::mem::take(&mut outcome.course), outcome, nodes, fates, history, interrupted }
+        let course = std::mem::take(&mut outcome.course);
+        let start_up_service_times = std::mem::take(&mut outcome.clients.start_up_service_times);
+        Self { outcome, course, start_up_service_times, nodes, fates, history, interrupted }
     }
 
     fn result(self) -> RunResult {
-        let Self { mut outcome, course, nodes, fates, history, interrupted } = self;
+        let Self { mut outcome, course, start_up_service_times, nodes, fates, history, interrupted } = self;
         outcome.course = course;
+        outcome.clients.start_up_service_times = start_up_service_times;
         let events = history::events(history.as_bytes(), Some(Format::Edn));
         let history: Vec<Event> = events.map(|event| event.expect("the other process wrote it")).collect();
         RunResult { outcome, nodes, fates, history, interrupted }
