@@ -238,12 +238,13 @@ fn the_help_begins_with_the_everyday_commands_and_its_examples_work() {
     let help = lab.run(&["--help"]).out;
     let section = |heading: &str| help.split("\n\n").find(|part| part.starts_with(heading)).unwrap().lines().skip(1);
     let everyday: Vec<&str> = section("Everyday commands:").filter_map(|line| line.split_whitespace().next()).collect();
-    assert_eq!(everyday, ["test", "cluster", "run", "replay", "gate", "sweep"]);
+    assert_eq!(everyday, ["run", "replay", "sweep", "gate", "cluster", "test"]);
     assert!(help.contains("<COMMAND>\n\nEveryday commands:"), "{help}");
     assert!(lab.run(&["gate", "--help"]).out.contains("--seeds") && lab.run(&["-h"]).out.contains("Examples:"));
 
     let examples: Vec<&str> = section("Examples:").filter_map(|line| line.strip_prefix("  seedstorm ")).collect();
-    let ["test -- pytest", gate, replay] = examples[..] else { panic!("{examples:?}") };
+    let [gate, replay, sweep, "test -- pytest"] = examples[..] else { panic!("{examples:?}") };
+    assert_eq!(lab.run(&sweep.split(' ').chain(["--seeds", "1"]).collect::<Vec<_>>()).code, 0);
     assert_eq!(lab.run(&gate.split(' ').collect::<Vec<_>>()).code, 1);
     // The shell expands the pattern, and `replay` takes one file.
     let mut files = lab.files_in("failures");

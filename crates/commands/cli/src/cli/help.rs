@@ -7,12 +7,12 @@ const GROUPS: &[(&str, &[(&str, &str)])] = &[
     (
         "Everyday commands",
         &[
-            ("test", "Find bugs and flaky tests with the test command that you have"),
-            ("cluster", "Test a replicated store, from the start lines of its nodes"),
             ("run", "Run one seed of a scenario"),
             ("replay", "Repeat a failing run exactly, and show its cause"),
-            ("gate", "Run many seeds with random faults, and give a verdict for CI"),
             ("sweep", "Vary a setting, such as a fault rate, and draw charts"),
+            ("gate", "Run many seeds with random faults, and give a verdict for CI"),
+            ("cluster", "Test a replicated store, from the start lines of its nodes"),
+            ("test", "Find bugs and flaky tests with the test command that you have"),
         ],
     ),
     (
@@ -54,12 +54,14 @@ const GROUPS: &[(&str, &[(&str, &str)])] = &[
     ),
 ];
 
-const EXAMPLES: &str = "  seedstorm test -- pytest
-      Run your tests under the timing of a busy machine, and with broken calls.
-  seedstorm gate raft --bug no-log-check --seeds 50
+const EXAMPLES: &str = "  seedstorm gate raft --bug no-log-check --seeds 50
       Inject a bug into the built-in Raft, find it, and save a reproducer.
   seedstorm replay failures/default-raft*.reproducer.json --open
-      Repeat that run, and open its HTML report.";
+      Repeat that run, and open its HTML report.
+  seedstorm sweep raft --vary loss=0%..30%
+      Chart how the built-in Raft copes with lost messages.
+  seedstorm test -- pytest
+      Run your tests under the timing of a busy machine, and with broken calls.";
 
 /// Replaces clap's flat list of commands. A group lists only the commands that this build has.
 pub(super) fn with_groups(command: clap::Command) -> clap::Command {
