@@ -147,11 +147,8 @@ items! {
     seedstorm::protocol::three_phase { ThreePhase }
     seedstorm::protocol::two_phase { TwoPhase TwoPhaseParams }
     seedstorm::report { TextFormat }
-    seedstorm::report::campaign::github { annotations summary }
-    seedstorm::report::campaign::junit { xml }
     seedstorm::report::campaign::kill_matrix { text }
     seedstorm::report::campaign::shrink { text }
-    seedstorm::report::campaign::text { campaign_table confidence_text corpus_table scenario_details scenario_summary }
     seedstorm::report::chart { Axis Body Chart ChartError Format Heat Point PublishedValue Scale Series Shade Unit
         narrow_svg png svg }
     seedstorm::report::files { JsonLines REPRODUCER_SUFFIX TraceFormat TraceWriter history_format is_same_file

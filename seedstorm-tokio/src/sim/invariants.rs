@@ -97,6 +97,7 @@ impl<P: Property<Node>> DynProperty for P {
 pub(crate) struct Invariant {
     info: PropertyInfo,
     applies: fn(&Config) -> bool,
+    turned_off_by: fn(&Config) -> Option<&'static str>,
     new: fn(&Config, &ClusterLayout) -> Box<dyn DynProperty>,
 }
 
@@ -109,7 +110,12 @@ impl Invariant {
             after: P::NEEDS_FACT,
             optional: P::OPTIONAL,
         };
-        Self { info, applies: P::applies, new: |config, layout| Box::new(P::new(config, layout)) }
+        Self {
+            info,
+            applies: P::applies,
+            turned_off_by: P::turned_off_by,
+            new: |config, layout| Box::new(P::new(config, layout)),
+        }
     }
 
     /// All invariants of a service.
@@ -147,7 +153,13 @@ impl Properties<Node> for Invariants {
 
     fn enabled_by_default(config: &Config) -> Vec<bool> {
         Invariant::all(config.service)
-            .map(|invariant| (invariant.applies)(config) && !invariant.info.optional)
+            .map(|it| (it.applies)(config) && !it.info.optional && (it.turned_off_by)(config).is_none())
+            .collect()
+    }
+
+    fn turned_off_by(config: &Config) -> Vec<Option<&'static str>> {
+        Invariant::all(config.service)
+            .map(|it| if (it.applies)(config) { (it.turned_off_by)(config) } else { None })
             .collect()
     }
 

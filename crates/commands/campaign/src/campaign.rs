@@ -28,6 +28,7 @@ pub mod store_test;
 pub mod suite;
 mod suite_run;
 mod tally;
+mod unchecked;
 mod verdict;
 mod warnings;
 
@@ -47,5 +48,6 @@ pub use results::{Results, ScenarioResults, Shard};
 pub use run::{Job, SeedResult, SeedVerdict};
 pub use stats::interval;
 pub use tally::{Slowest, Tally};
+pub use unchecked::{CONVERGENCE, Unchecked, unchecked_in_run};
 pub use verdict::{CampaignVerdict, UnusableFile};
 pub use warnings::RunWarning;

@@ -19,5 +19,6 @@ pub(crate) mod scenario_list;
 pub mod shiviz;
 pub mod sweep;
 pub mod terminal;
+mod unchecked;
 
 pub use terminal::TextFormat;

@@ -23,7 +23,7 @@ pub use crate::evidence::Evidence;
 pub use crate::fault::FaultKind;
 pub use crate::process::{ClusterLayout, NodeId, Process};
 pub use fork::Fork;
-pub use given_up::GivenUp;
+pub use given_up::{GivenUp, TurnedOff};
 use measure::Measure;
 pub use report::Report;
 pub use results::{Counted, PropertyResults};
@@ -52,6 +52,12 @@ pub trait Property<P: Process>: Sized {
     /// Whether there is anything to check under these settings. If not, the property is not part of the run.
     fn applies(_config: &P::Config) -> bool {
         true
+    }
+
+    /// The setting under `params` that gives this property up, if one does. It is then checked only in scenarios that
+    /// name it under `checks`, and a pass of any other says that it was not.
+    fn turned_off_by(_config: &P::Config) -> Option<&'static str> {
+        None
     }
 
     /// Creates the property before the first event.

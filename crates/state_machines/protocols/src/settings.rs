@@ -78,3 +78,9 @@ pub(crate) fn given_up(
         .map(|&(_, setting, promise, properties)| seedstorm_model::protocol::GivenUp::by(setting, promise, properties))
         .collect()
 }
+
+/// The first setting whose condition holds.
+#[cfg(feature = "all")]
+pub(crate) fn first_that_holds(rules: &[(bool, &'static str)]) -> Option<&'static str> {
+    rules.iter().find(|(holds, _)| *holds).map(|&(_, setting)| setting)
+}

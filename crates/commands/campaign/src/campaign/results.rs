@@ -112,6 +112,12 @@ pub struct ScenarioResults {
     /// The promises that its settings give up.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub gives_up: Vec<String>,
+    /// Its settings that are valid, but cannot have been meant.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub doubts: Vec<String>,
+    /// The properties that it names under `checks`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub checks: Vec<String>,
     /// Why its runs took longer than they had to.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub slowdowns: Vec<String>,
@@ -159,6 +165,8 @@ impl ScenarioResults {
             protocol: job.runner.name().to_owned(),
             bug: bug.map(str::to_owned),
             gives_up: job.given_up(),
+            doubts: job.doubts(),
+            checks: job.checks(),
             store: StoreTest::of(job.document.value()),
             ..Self::default()
         }

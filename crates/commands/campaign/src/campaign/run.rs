@@ -6,6 +6,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use super::pairs;
 use super::restarts::{self, RestartWarning};
 use super::suite_run::{SuiteRun, is_injected};
+use super::unchecked::{Unchecked, unchecked_in_run};
+use super::warnings::{self, RunWarning};
 use crate::runner::{DrawnRun, RunOptions, Runner, prepare, runner_for};
 use seedstorm_base::ids::NodeNames;
 use seedstorm_base::intern::intern;
@@ -68,12 +70,14 @@ pub struct SeedResult {
     pub unknown: Vec<(&'static str, u64)>,
     /// The properties that were violated, as the settings allow.
     pub counted: Vec<String>,
+    /// The properties that the settings have turned off.
+    pub unchecked: BTreeMap<String, Unchecked>,
     /// How many facts of each kind were reported.
     pub facts: Vec<(String, u64)>,
     /// What came of the clients' operations, by their names.
     pub by_operation: BTreeMap<String, OperationCounts>,
     /// Its warnings.
-    pub warnings: Vec<String>,
+    pub warnings: Vec<RunWarning>,
     /// The exits after which a restart policy has started the program again.
     pub restarts: Vec<RestartWarning>,
     /// The median time from the first attempt of an answered operation to its answer.
@@ -121,6 +125,12 @@ impl<'e> Job<'e> {
     pub fn patterns(&self) -> Vec<String> {
         let drawn = prepare(self.runner, &self.document, Seed(0));
         drawn.map(|(scenario, _)| self.runner.expected_facts(&scenario)).unwrap_or_default()
+    }
+
+    /// The properties that the scenario names under `checks`.
+    #[must_use]
+    pub fn checks(&self) -> Vec<String> {
+        self.document.resolve(Seed(0)).map(|scenario| scenario.checks).unwrap_or_default()
     }
 
     /// The bugs that can be injected: those of the protocol, and those that the scenario defines itself.
@@ -239,7 +249,8 @@ impl<'e> Job<'e> {
             let (scenario, result) = ran?;
             let settings = pairs::settings(&self.runner.params(&scenario)?, &self.document.value()["params"]);
             let run = SeedResult::of(seed, &scenario.expect, &result.outcome).with_tests(&scenario, &result.outcome);
-            Ok((!result.interrupted).then_some(SeedResult { settings, ..run }))
+            let unchecked = unchecked_in_run(&scenario, &result.outcome);
+            Ok((!result.interrupted).then_some(SeedResult { settings, unchecked, ..run }))
         };
         catch_panic(run).unwrap_or_else(|panic| Ok(Some(SeedResult::panicked_at_start(seed, &panic))))
     }
@@ -279,9 +290,10 @@ impl SeedResult {
             evaluated: outcome.properties.iter().map(|line| (line.info.name, line.evaluated)).collect(),
             unknown: unknown.map(|line| (line.info.name, line.unknown)).collect(),
             counted: outcome.allowed_violations().map(str::to_owned).collect(),
+            unchecked: BTreeMap::new(),
             facts: outcome.facts.clone(),
             by_operation: outcome.by_operation.clone(),
-            warnings: outcome.warnings(),
+            warnings: warnings::of_run(seed, &outcome.report.notes, &outcome.shortfalls()),
             restarts: restarts::of_run(seed, None, outcome),
             // Stored frequencies include the start-up.
             latency: median(
@@ -325,6 +337,7 @@ impl SeedResult {
             evaluated: Vec::new(),
             unknown: Vec::new(),
             counted: Vec::new(),
+            unchecked: BTreeMap::new(),
             facts: Vec::new(),
             by_operation: BTreeMap::new(),
             warnings: Vec::new(),

@@ -10,6 +10,7 @@ use super::restarts::{self, RestartWarning};
 use super::run::SeedResult;
 use super::seen;
 use super::suite::SuiteTally;
+use super::unchecked::{self, Unchecked};
 use super::warnings::{self, RunWarning};
 use seedstorm_base::rng::Seed;
 use seedstorm_base::time::Span;
@@ -53,6 +54,9 @@ pub struct Tally {
     /// In how many runs each property was violated that the settings give up.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub counted: BTreeMap<String, u64>,
+    /// The properties that the settings of some runs have turned off.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub unchecked: BTreeMap<String, Unchecked>,
     /// How many facts of each kind were reported.
     pub facts: BTreeMap<String, u64>,
     /// What came of the clients' operations, by their names.
@@ -151,7 +155,8 @@ impl Tally {
         seen::in_run(run).for_each(|(what, happened)| *self.seen.entry(what).or_default() += u64::from(happened));
         self.add_operations(&run.by_operation);
         self.add_assertions(&run.assertions);
-        warnings::merge(&mut self.warnings, warnings::of_run(run.seed, &run.warnings));
+        warnings::merge(&mut self.warnings, run.warnings.clone());
+        unchecked::merge(&mut self.unchecked, run.unchecked.clone());
         restarts::merge(&mut self.restarts, run.restarts.clone());
         let facts: Vec<String> = run.facts.iter().map(|(fact, _)| seen::fact(fact)).collect();
         pairs::add(&mut self.together, &run.settings, &facts);
@@ -175,6 +180,7 @@ impl Tally {
         add_all(&mut self.evaluated, other.evaluated);
         add_all(&mut self.unknown, other.unknown);
         add_all(&mut self.counted, other.counted);
+        unchecked::merge(&mut self.unchecked, other.unchecked);
         add_all(&mut self.facts, other.facts);
         add_all(&mut self.seen, other.seen);
         self.add_operations(&other.by_operation);

@@ -17,6 +17,9 @@ pub struct RunWarning {
     pub seed: Seed,
     /// Number of runs.
     pub runs: u64,
+    /// Whether it only says what a run has left untested by chance, which other seeds usually make up for.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_shortfall: bool,
 }
 
 impl RunWarning {
@@ -28,8 +31,11 @@ impl RunWarning {
 }
 
 /// The warnings of one run.
-pub(super) fn of_run(seed: Seed, texts: &[String]) -> Vec<RunWarning> {
-    let mut all: Vec<RunWarning> = texts.iter().map(|text| RunWarning { text: text.clone(), seed, runs: 1 }).collect();
+pub(super) fn of_run(seed: Seed, notes: &[String], shortfalls: &[String]) -> Vec<RunWarning> {
+    let mut all = Vec::new();
+    for (texts, is_shortfall) in [(notes, false), (shortfalls, true)] {
+        all.extend(texts.iter().map(|text| RunWarning { text: text.clone(), seed, runs: 1, is_shortfall }));
+    }
     all.sort_by_cached_key(RunWarning::kind);
     all.dedup_by_key(|warning| warning.kind());
     all
@@ -62,11 +68,14 @@ mod tests {
         let merged = |order: [usize; 3]| {
             let mut all = Vec::new();
             for (seed, text) in order.map(|place| runs[place]) {
-                merge(&mut all, of_run(Seed(seed), &[text.to_owned(), text.to_owned()]));
+                merge(&mut all, of_run(Seed(seed), &[text.to_owned(), text.to_owned()], &[]));
             }
             all
         };
         assert_eq!(merged([0, 1, 2]), merged([2, 1, 0]));
-        assert_eq!(merged([0, 1, 2])[0], RunWarning { text: runs[1].1.to_owned(), seed: Seed(4), runs: 2 });
+        assert_eq!(
+            merged([0, 1, 2])[0],
+            RunWarning { text: runs[1].1.to_owned(), seed: Seed(4), runs: 2, is_shortfall: false }
+        );
     }
 }

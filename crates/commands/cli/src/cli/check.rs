@@ -17,7 +17,7 @@ use crate::pipeline::campaign::{Campaign, Ended};
 use crate::pipeline::files::Files;
 use crate::pipeline::stages;
 use crate::report::TextFormat;
-use crate::report::campaign::text::scenario_details;
+use crate::report::campaign::{ScenarioReport, text};
 use crate::report::terminal::visible;
 use crate::terminal::error::CliError;
 use crate::terminal::progress::Progress;
@@ -67,8 +67,7 @@ impl Check {
             Ok(results) => results,
             Err(error) => panic!("{}", error.message),
         };
-        let doubts = self.job().doubts().into_iter().map(|doubt| format!("note: {}\n", visible(&doubt)));
-        let report = doubts.collect::<String>() + &scenario_details(&results, TextFormat::PLAIN);
+        let report = text::details(&ScenarioReport::of(&results), true, TextFormat::PLAIN);
         if results.verdict() != CampaignVerdict::Holds {
             panic!("the check of {} fails:\n{report}", results.file);
         }

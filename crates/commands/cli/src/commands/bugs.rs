@@ -13,6 +13,7 @@ use crate::terminal::error::CliError;
 use crate::terminal::exit::Exit;
 use crate::terminal::interrupt;
 use crate::terminal::progress::Progress;
+use crate::terminal::units::first_seed;
 use serde_json::Value;
 
 use crate::kill::{Cell, Matrix, Profile};
@@ -40,8 +41,8 @@ pub(crate) struct Args {
     /// Number of seeds per bug and scenario
     #[arg(long, value_name = "N", default_value_t = 2_000)]
     seeds: u64,
-    /// First seed
-    #[arg(long, value_name = "SEED", default_value_t = 0)]
+    /// First seed, or the hash of a commit, so that each commit gets other seeds
+    #[arg(long, value_name = "SEED", default_value_t = 0, value_parser = first_seed)]
     from: u64,
     /// Inject only this bug
     #[arg(long, value_name = "NAME")]

@@ -18,7 +18,7 @@ use crate::options::ci_output::open_first_report;
 use crate::options::corpus;
 use crate::options::gate_options::GateOptions;
 use crate::pipeline::stages;
-use crate::report::campaign::text;
+use crate::report::campaign::{ScenarioReport, text};
 use crate::terminal::console::Console;
 use crate::terminal::error::CliError;
 use crate::terminal::exit::Exit;
@@ -123,7 +123,11 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     if let Some(store) = results.scenarios[0].store.as_mut().filter(|_| may_be_merged) {
         store.scenario = Some(cluster.scenario(args));
     }
-    console.print(&text::details(&results.scenarios[0], options.outputs.verbose, console.format()));
+    console.print(&text::details(
+        &ScenarioReport::of(&results.scenarios[0]),
+        options.outputs.verbose,
+        console.format(),
+    ));
     if options.open {
         open_first_report(&results, console);
     }

@@ -12,7 +12,8 @@ use crate::options::model_run::ModelRun;
 use crate::options::scenario_files::{check_is_scenario, load_or_read};
 use crate::options::set_args::SetArgs;
 use crate::pipeline::campaign::{Ended, all_cores};
-use crate::report::campaign::{explored, text};
+use crate::report::campaign::builder::explored;
+use crate::report::campaign::{ScenarioReport, text};
 use crate::terminal::console::Console;
 use crate::terminal::error::CliError;
 use crate::terminal::exit::Exit;
@@ -131,7 +132,7 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     progress.finish();
     let Ended { results, mut errors, interrupted } = ended?;
     let exit = if interrupted { Exit::Interrupted } else { results.verdict().into() };
-    console.print(&text::scenario_details(&results, console.format()));
+    console.print(&text::details(&ScenarioReport::of(&results), true, console.format()));
     if let (Some(model), true) = (&results.explored, console.is_json() && errors.is_empty()) {
         let says = explored::verdict(&results, model);
         console.print_json(&ExploreDocument { results: &results, says, exit_code: exit.code() });

@@ -15,7 +15,8 @@ use crate::options::scenario_files::{check_is_scenario, files, note_built_in, no
 use crate::pipeline::campaign::{Campaign, Changes, Ended, all_cores, scenario_path};
 use crate::pipeline::files::Files;
 use crate::pipeline::stages;
-use crate::report::campaign::{explored, text};
+use crate::report::campaign::builder::explored;
+use crate::report::campaign::{ScenarioReport, text};
 use crate::report::terminal::{count, plural};
 use crate::sweep::is_sweep;
 use crate::terminal::console::Console;
@@ -110,7 +111,7 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         && args.is_second(job)
         && [first, second].iter().all(|it| it.verdict() == CampaignVerdict::Holds)
     {
-        console.print(&text::details(first, args.options.outputs.verbose, console.format()));
+        console.print(&text::details(&ScenarioReport::of(first), args.options.outputs.verbose, console.format()));
     }
     if args.options.shard.is_none() && !interrupted {
         bug_hunts::notes(&scenarios, runners).iter().for_each(|note| console.print_note(note));
@@ -412,9 +413,17 @@ impl Gate<'_> {
     /// Prints the results of a finished scenario: in full if it is the only one, in one line if it passes.
     fn print_progress(&self, results: &ScenarioResults, seeds: &Range<u64>, is_single: bool, console: &mut Console) {
         if is_single {
-            console.print(&text::details(results, self.args.options.outputs.verbose, console.format()));
+            console.print(&text::details(
+                &ScenarioReport::of(results),
+                self.args.options.outputs.verbose,
+                console.format(),
+            ));
         } else if results.verdict() != CampaignVerdict::Holds {
-            console.print(&text::summary(results, self.args.options.outputs.verbose, console.format()));
+            console.print(&text::summary(
+                &ScenarioReport::of(results),
+                self.args.options.outputs.verbose,
+                console.format(),
+            ));
         } else if let Some(model) = &results.explored {
             console.print_note(&format!("{}: {}", results.file, explored::verdict(results, model)));
         } else {

@@ -11,7 +11,7 @@ use crate::pipeline::campaign::Campaign;
 use crate::pipeline::files::Files;
 use crate::pipeline::reproducer_file::FAILURES;
 use crate::pipeline::stages;
-use crate::report::campaign::text;
+use crate::report::campaign::{ScenarioReport, text};
 use crate::report::terminal::visible;
 use crate::terminal::console::Console;
 use crate::terminal::error::CliError;
@@ -93,7 +93,7 @@ fn run_seeds(
     let ended = stages::run(Campaign::new(&job, first..first + seeds, &files), &progress);
     progress.finish();
     let results = ended?.into_results();
-    console.print(&text::details(&results.scenarios[0], false, console.format()));
+    console.print(&text::details(&ScenarioReport::of(&results.scenarios[0]), false, console.format()));
     if args.options.output.open {
         open_first_report(&results, console);
     }

@@ -9,7 +9,7 @@ use crate::options::ci_output::CiOutput;
 use crate::options::set_args::SetArgs;
 use crate::options::sweep_files::{SweepFiles, journal_error};
 use crate::report;
-use crate::report::campaign::text;
+use crate::report::campaign::{ScenarioReport, builder, text};
 use crate::report::terminal::plural;
 use crate::sweep;
 use crate::sweep::journal::Journal;
@@ -87,14 +87,14 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     bug_hunts::notes(&results.scenarios, runners).iter().for_each(|note| console.print_note(note));
     let is_single = results.scenarios.len() == 1;
     if !results.corpus.is_empty() {
-        console.print(&text::corpus_table(&results.corpus, console.format()));
+        console.print(&text::corpus_table(&builder::corpus(&results.corpus), console.format()));
     }
     for scenario in &results.scenarios {
-        let format = console.format();
+        let (report, format) = (ScenarioReport::of(scenario), console.format());
         console.print(&if is_single || scenario.tally.suite.is_some() {
-            text::details(scenario, args.outputs.verbose, format)
+            text::details(&report, args.outputs.verbose, format)
         } else {
-            text::summary(scenario, args.outputs.verbose, format)
+            text::summary(&report, args.outputs.verbose, format)
         });
     }
     args.outputs.report(results, console)

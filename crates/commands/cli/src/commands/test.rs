@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use seedstorm_base::rng::Seed;
 use seedstorm_campaign::campaign::{CampaignOptions, Job, RecheckSample, Results, Shard};
 use seedstorm_campaign::runner::Runner;
 
@@ -21,14 +22,14 @@ use crate::pipeline::campaign::{
 };
 use crate::pipeline::files::Files;
 use crate::pipeline::stages;
-use crate::report::campaign::text;
+use crate::report::campaign::{ScenarioReport, text};
 use crate::terminal::console::Console;
 use crate::terminal::error::CliError;
 use crate::terminal::exit::Exit;
 use crate::terminal::interrupt;
 use crate::terminal::progress::Progress;
 use crate::terminal::shell::command;
-use crate::terminal::units::wall_time;
+use crate::terminal::units::{first_seed, wall_time};
 
 /// Find bugs and flaky tests with the test command that you have
 ///
@@ -51,12 +52,12 @@ pub(crate) struct Args {
     /// Number of seeds [default: 4 if there are calls to break; otherwise, or with --for, as many as the time allows]
     #[arg(long, value_name = "N")]
     seeds: Option<u64>,
-    /// First seed
-    #[arg(long, value_name = "SEED", default_value_t = 0)]
+    /// First seed, or the hash of a commit, so that each commit gets other seeds
+    #[arg(long, value_name = "SEED", default_value_t = 0, value_parser = first_seed)]
     from: u64,
     /// Run only this seed, and break no calls
     #[arg(long, value_name = "SEED", conflicts_with_all = ["seeds", "from", "shard"])]
-    seed: Option<u64>,
+    seed: Option<Seed>,
     /// Stop after this much real time, without builds, even in the first run [default: 5min, unless --seeds or --shard
     /// is given]
     #[arg(long = "for", value_name = "TIME", value_parser = wall_time, conflicts_with = "shard")]
@@ -113,7 +114,7 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         if !ended.interrupted {
             ended.errors.extend(args.accept.write(&mut ended.results, console).err());
         }
-        console.print(&text::details(&ended.results, args.outputs.verbose, console.format()));
+        console.print(&text::details(&ScenarioReport::of(&ended.results), args.outputs.verbose, console.format()));
         ended.into_results()
     } else {
         Results::new(Vec::new(), Vec::new(), is_stopped)
@@ -133,7 +134,8 @@ impl Args {
             let remedy = if self.fail_fast { "leave out --fail-fast" } else { "with --shard, give it to `merge`" };
             return Err(CliError::input(format!("--accept-all needs all findings; {remedy}")));
         }
-        shard::check_seeds(self.first(), self.count().unwrap_or(UNLIMITED), self.shard)?;
+        let all_that_follow = (u64::MAX - self.first()).max(1);
+        shard::check_seeds(self.first(), self.count().unwrap_or(all_that_follow), self.shard)?;
         self.outputs.check()
     }
 
@@ -152,7 +154,7 @@ impl Args {
     }
 
     fn first(&self) -> u64 {
-        self.seed.unwrap_or(self.from)
+        self.seed.map_or(self.from, |seed| seed.0)
     }
 
     /// The number of seeds that all shards run together, unless only the time limits it.
@@ -200,7 +202,7 @@ impl Args {
         if self.has_default_time() {
             console.print_note("the tests run for up to 5min; change that with --seeds or --for");
         }
-        let all = self.first()..self.first() + self.count().unwrap_or(UNLIMITED);
+        let all = self.first()..self.first().saturating_add(self.count().unwrap_or(UNLIMITED));
         let time = self.time.or(self.has_default_time().then_some(COMPOSE_TIME));
         let suite = Suite::new(self.suite_faults(), self.count().is_some() || self.time.is_some(), accepted);
         Ok(Campaign {

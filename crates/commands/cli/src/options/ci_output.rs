@@ -5,7 +5,7 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use super::run_output::check_overwrite;
-use crate::report::campaign::{github, page, text};
+use crate::report::campaign::{Report, github, page, text};
 use crate::terminal::browser;
 use crate::terminal::console::Console;
 use crate::terminal::error::CliError;
@@ -77,8 +77,9 @@ impl CiOutput {
     pub(crate) fn report(&self, mut results: Results, console: &mut Console) -> Result<Exit, CliError> {
         let exit = if results.interrupted { Exit::Interrupted } else { Exit::from(results.verdict()) };
         results.exit_code = exit.code();
-        let written = self.write(&results, console);
-        console.print(&text::campaign_table(&results, console.format()));
+        let report = Report::of(&results);
+        let written = self.write(&results, &report, console);
+        console.print(&text::ending(&report, console.format()));
         if console.is_json() {
             console.print_json(&results);
         }
@@ -87,21 +88,21 @@ impl CiOutput {
 
     /// Writes the requested files, and on GitHub Actions also annotations and a step summary. If one file cannot be
     /// written, the others still are.
-    fn write(&self, results: &Results, console: &mut Console) -> Result<(), CliError> {
+    fn write(&self, results: &Results, report: &Report<'_>, console: &mut Console) -> Result<(), CliError> {
         let saved = self
             .results
             .as_ref()
             .map_or(Ok(()), |path| results.save(path).map_err(|error| CliError::unwritable(path, &error)));
         let reported = self.junit.as_ref().map_or(Ok(()), |path| {
-            let xml = junit(results).map_err(|error| CliError::input(format!("{}: {error}", path.display())))?;
+            let xml = junit(report).map_err(|error| CliError::input(format!("{}: {error}", path.display())))?;
             write_atomically(path, xml).map_err(|error| CliError::unwritable(path, &error))
         });
         let shown = self.report.as_ref().map_or(Ok(()), |path| {
-            let html = page::html(results, &|file| link(parent_directory(path), Path::new(file)));
+            let html = page::html(report, &|file| link(parent_directory(path), Path::new(file)));
             write_atomically(path, html).map_err(|error| CliError::unwritable(path, &error))
         });
         if std::env::var_os("GITHUB_ACTIONS").is_some_and(|on| on == "true") {
-            let annotations = github::annotations_with(results, &in_repository);
+            let annotations = github::annotations(report, &in_repository);
             // GitHub reads annotations from both streams.
             if console.is_json() {
                 console.print_stderr(&annotations);
@@ -110,7 +111,7 @@ impl CiOutput {
             }
         }
         if let Some(path) = std::env::var_os("GITHUB_STEP_SUMMARY").map(PathBuf::from) {
-            append(&path, &github::summary(results), console);
+            append(&path, &github::summary(report), console);
         }
         saved.and(reported).and(shown)
     }
@@ -154,13 +155,13 @@ fn in_repository(file: &str) -> String {
 }
 
 #[cfg(feature = "junit")]
-fn junit(results: &Results) -> Result<String, String> {
-    crate::report::campaign::junit::xml(results)
+fn junit(report: &Report<'_>) -> Result<String, String> {
+    crate::report::campaign::junit::xml(report)
 }
 
 /// Never called: [`CiOutput::check`] rejects the option before anything runs.
 #[cfg(not(feature = "junit"))]
-fn junit(_results: &Results) -> Result<String, String> {
+fn junit(_report: &Report<'_>) -> Result<String, String> {
     Err("JUnit's format needs seedstorm's feature \"junit\"".to_owned())
 }
 

@@ -9,7 +9,7 @@ use crate::options::checker;
 use crate::pipeline::campaign::all_cores;
 use crate::pipeline::files::Files;
 use crate::pipeline::reproducer_file::{create_reproducer, file_name};
-use crate::report::campaign::text;
+use crate::report::campaign::{builder, text};
 use crate::report::run::replay_diff::{CHECKER_DIFFERS, has_confined_checker};
 use crate::report::run::summary;
 use crate::terminal::console::Console;
@@ -43,7 +43,7 @@ pub(crate) fn run(
     }
     let corpus = Corpus { folder, jobs: jobs.unwrap_or_else(all_cores), failures, runners, console };
     let cases: Vec<CorpusCase> = files.iter().map_while(|file| corpus.run_case(file)).collect();
-    console.print(&text::corpus_table(&cases, console.format()));
+    console.print(&text::corpus_table(&builder::corpus(&cases), console.format()));
     Ok(cases)
 }
 

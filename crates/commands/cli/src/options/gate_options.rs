@@ -18,7 +18,7 @@ use crate::pipeline::budget::{GRACE, TimeLimit};
 use crate::pipeline::campaign::{COMPOSE_TIME, Campaign, Changes, RECHECK_EVERY, UNLIMITED, all_cores};
 use crate::pipeline::files::Files;
 use crate::terminal::error::CliError;
-use crate::terminal::units::wall_time;
+use crate::terminal::units::{first_seed, wall_time};
 
 pub(crate) const DEFAULT_SEEDS: u64 = 1_000;
 
@@ -31,8 +31,8 @@ pub(crate) struct GateOptions {
     /// and a cluster for 2min]
     #[arg(long, value_name = "N")]
     pub(crate) seeds: Option<u64>,
-    /// First seed
-    #[arg(long, value_name = "SEED", default_value_t = 0)]
+    /// First seed, or the hash of a commit, so that each commit gets other seeds
+    #[arg(long, value_name = "SEED", default_value_t = 0, value_parser = first_seed)]
     pub(crate) from: u64,
     /// Stop after this much real time, such as 5min, and report how many seeds were run. At least one run finishes
     #[arg(long = "for", value_name = "TIME", value_parser = wall_time, conflicts_with = "shard")]
@@ -86,7 +86,9 @@ fn is_cluster(job: &Job<'_>) -> bool {
 impl GateOptions {
     /// Rejects invalid and contradictory options before anything runs.
     pub(crate) fn check(&self) -> Result<(), CliError> {
-        shard::check_seeds(self.from, self.count(), self.shard)?;
+        // A time limit ends the seeds long before they run out.
+        let count = if self.seeds.is_none() && self.time.is_some() { 1 } else { self.count() };
+        shard::check_seeds(self.from, count, self.shard)?;
         if self.max_failures == Some(0) {
             return Err(CliError::input("--max-failures must be at least 1"));
         }

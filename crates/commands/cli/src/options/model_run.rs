@@ -6,7 +6,7 @@ use crate::pipeline::campaign::Ended;
 use crate::pipeline::case::Pipeline;
 use crate::pipeline::files::Files;
 use crate::pipeline::reproducer_file::create_reproducer;
-use crate::report::campaign::explored;
+use crate::report::campaign::builder::explored;
 use crate::terminal::error::CliError;
 use crate::terminal::exit::Exit;
 use crate::terminal::interrupt;

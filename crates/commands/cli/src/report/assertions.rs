@@ -8,7 +8,7 @@ const MOST_HELD: usize = 30;
 /// The same for the failed tests of a suite.
 const MOST_FAILED: u64 = 30;
 
-fn style(assertion: &Assertion) -> TextStyle {
+pub(super) fn style(assertion: &Assertion) -> TextStyle {
     match assertion {
         Assertion { failed: 1.., .. } => TextStyle::Bad,
         _ if assertion.is_missing() || assertion.untested.is_some() => TextStyle::Warning,

@@ -1,26 +1,22 @@
-//! Reports of campaigns: findings and coverage for a terminal, GitHub and JUnit; the kill matrix; shrunk scenarios.
+//! Reports of campaigns: findings and coverage; the kill matrix; shrunk scenarios.
+//!
+//! The [`builder`] derives one [`Report`] from the results. The formats `text`, `page`, `junit` and `github` only lay it
+//! out, and never see the results.
 
-pub(crate) mod calls;
-mod calls_page;
-mod caveats;
+pub(crate) mod builder;
 pub(crate) mod crashes;
 pub(crate) mod disturbance;
-mod entries;
 mod entry;
-pub mod explored;
-mod failed_tests;
-mod findings;
-pub mod github;
+pub(crate) mod github;
 #[cfg(feature = "junit")]
-pub mod junit;
+pub(crate) mod junit;
 pub mod kill_matrix;
 mod kill_matrix_chart;
-mod operations;
 pub(crate) mod page;
-mod restarts;
+mod report;
 pub mod shrink;
-mod store;
-mod suite;
 #[cfg(all(test, feature = "junit"))]
 mod tests;
-pub mod text;
+pub(crate) mod text;
+
+pub(crate) use report::{Report, ScenarioReport};

@@ -6,8 +6,8 @@ use crate::report::terminal::{Table, TextReport, TextStyle, count, short_duratio
 use seedstorm_model::fault::coverage::{FaultCounts, FaultLength};
 use seedstorm_model::process::PointCounts;
 
-/// Adds how many faults of each kind were planned, and what became of them.
-pub(super) fn add_faults<'a>(out: &mut TextReport, lines: impl Iterator<Item = &'a FaultCounts>) {
+/// How many faults of each kind were planned, and what became of them.
+pub(super) fn faults<'a>(lines: impl Iterator<Item = &'a FaultCounts>) -> Table {
     let columns = ["<kind", "planned", "attempted", "took effect", "suppressed", "during client requests"];
     let mut table = Table::new(&columns);
     for line in lines {
@@ -15,24 +15,27 @@ pub(super) fn add_faults<'a>(out: &mut TextReport, lines: impl Iterator<Item = &
         let cells = [line.kind.to_string()].into_iter().chain(numbers.map(count)).collect();
         table.row(if line.took_effect == 0 { TextStyle::Warning } else { TextStyle::Plain }, cells);
     }
+    table
+}
+
+/// Adds that table, or says that there were no faults.
+pub(super) fn add_faults(out: &mut TextReport, table: &Table) {
     if table.is_empty() {
         out.row("faults", "none");
     } else {
-        out.table("faults", &table);
+        out.table("faults", table);
     }
 }
 
-/// Adds how often each fault point was reached and hit, if there are any.
-pub(super) fn add_points(out: &mut TextReport, points: &BTreeMap<String, PointCounts>) {
+/// How often each fault point was reached and hit.
+pub(super) fn points(points: &BTreeMap<String, PointCounts>) -> Table {
     let mut table = Table::new(&["<name", "reached", "hit"]);
     for (name, &PointCounts { reached, hit }) in points {
         let (style, hit) =
             if hit == 0 { (TextStyle::Warning, "never".to_owned()) } else { (TextStyle::Plain, count(hit)) };
         table.row(style, vec![name.clone(), count(reached), hit]);
     }
-    if !table.is_empty() {
-        out.table("fault points", &table);
-    }
+    table
 }
 
 /// The clause that ends a passing verdict. A timeout that is longer than every fault has not been tested.

@@ -217,9 +217,10 @@ impl TextReport {
 /// Rows under one header. Each column is as wide as its widest cell.
 #[derive(Debug, Default)]
 pub(crate) struct Table {
-    header: Vec<String>,
-    left: Vec<bool>,
-    rows: Vec<(TextStyle, Vec<String>)>,
+    pub(super) header: Vec<String>,
+    /// Whether each column is aligned to the left.
+    pub(super) left: Vec<bool>,
+    pub(super) rows: Vec<(TextStyle, Vec<String>)>,
 }
 
 impl Table {

@@ -15,7 +15,7 @@ use seedstorm_oracle::results::CallResults;
 
 use super::heartbeat;
 use super::shell::{command, quote};
-use crate::report::campaign::calls::{why_no_point, workload_text};
+use crate::report::campaign::builder::calls::{why_no_point, workload_text};
 use crate::report::terminal::{clipped, without_colours};
 
 /// What a campaign is doing. Places are counted from 0.

@@ -11,7 +11,7 @@ use super::console::Console;
 use super::events::{Activity, Event, Listener};
 use super::heartbeat::{self, Task};
 use crate::report::TextFormat;
-use crate::report::campaign::text::scenario_summary;
+use crate::report::campaign::{ScenarioReport, text};
 use crate::report::terminal::{count, plural, visible};
 use seedstorm_campaign::calls;
 use seedstorm_campaign::campaign::ProgressListener;
@@ -205,7 +205,8 @@ impl Listener for Progress {
             Event::CallsBroken(progress) => self.show_attempts(progress.made, progress.planned),
             // A test shows its findings before they are shrunk. Its harness holds back what `eprintln!` prints.
             Event::SearchEnded(results) if self.last_line.is_some() && !results.tally.findings.is_empty() => {
-                let _ = write!(std::io::stderr(), "\n{}", scenario_summary(results, TextFormat::PLAIN));
+                let summary = text::early_summary(&ScenarioReport::of(results), TextFormat::PLAIN);
+                let _ = write!(std::io::stderr(), "\n{summary}");
             }
             Event::SearchEnded(_) | Event::Ended { .. } => self.begin(Activity::Seeds),
             _ => {}

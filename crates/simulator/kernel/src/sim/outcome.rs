@@ -25,7 +25,7 @@ use seedstorm_model::orchestrator::{Assertions, ReportedTest};
 use seedstorm_model::process::{PointCounts, Process};
 use seedstorm_model::property::measure::Measure;
 use seedstorm_model::property::{
-    Counted, Evidence, Phase, Properties, PropertyInfo, PropertyResults, Report, Violation,
+    Counted, Evidence, Phase, Properties, PropertyInfo, PropertyResults, Report, TurnedOff, Violation,
 };
 use seedstorm_model::wire_metrics::WireMetrics;
 use seedstorm_model::workload::Workload;
@@ -52,6 +52,9 @@ pub struct Outcome {
     pub empty: Option<String>,
     /// How often each property was evaluated.
     pub properties: Vec<PropertyCounts>,
+    /// The properties that were not checked, because the settings give them up.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub turned_off: Vec<TurnedOff>,
     /// The results of the assertions in programs, and of test commands.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub assertions: Assertions,
@@ -251,6 +254,7 @@ impl Outcome {
             ended_at: at,
             empty: None,
             properties: Vec::new(),
+            turned_off: Vec::new(),
             assertions: Assertions::new(),
             failed_tests: Vec::new(),
             tests: Vec::new(),
@@ -433,8 +437,15 @@ struct Ledgers<'a> {
 
 impl Ledgers<'_> {
     /// The outcome without what only nodes and clients know. All omitted operations count as not reached.
-    fn outcome(&self, properties: Vec<PropertyInfo>, report: Report) -> Outcome {
+    /// `turned_off_by` has the setting that gives up each of the properties.
+    fn outcome(&self, properties: Vec<PropertyInfo>, turned_off_by: &[Option<&str>], report: Report) -> Outcome {
         let Self { plan, faults, results, .. } = *self;
+        let mut turned_off = Vec::new();
+        for (n, (info, setting)) in properties.iter().zip(turned_off_by).enumerate() {
+            if let (Some(setting), false) = (setting, results.is_enabled(n)) {
+                turned_off.push(TurnedOff { property: info.name.to_owned(), setting: format!("params.{setting}") });
+            }
+        }
         let enabled = properties.into_iter().enumerate().filter(|(n, _)| results.is_enabled(*n));
         let (evaluated, unknown) = (results.evaluations(), results.unknown());
         let counts = enabled.map(|(n, info)| PropertyCounts { info, evaluated: evaluated[n], unknown: unknown[n] });
@@ -448,6 +459,7 @@ impl Ledgers<'_> {
             events: self.log.events,
             empty: self.phase_state.empty.clone(),
             properties: counts.collect(),
+            turned_off,
             ledger: faults.coverage.clone(),
             report,
             facts: self.facts.sorted(),
@@ -476,7 +488,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         for (fixed, drawn) in self.plan.draws.iter().zip(&mut self.faults.drawn) {
             *drawn |= self.nodes.0[fixed.node.index()].has_drawn(fixed);
         }
-        let mut outcome = self.ledgers().outcome(C::infos(), report);
+        let mut outcome = self.ledgers().outcome(C::infos(), &C::turned_off_by(self.configs.shared()), report);
         outcome.points = self.outbox.points.counts();
         outcome.counters = Counters { under_way: self.under_way(), ..self.counters };
         outcome.measures = self.measures();

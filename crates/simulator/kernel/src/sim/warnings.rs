@@ -13,8 +13,14 @@ impl Outcome {
     /// Warnings about the run, such as reasons why a pass is weak evidence.
     #[must_use]
     pub fn warnings(&self) -> Vec<String> {
-        let mut warnings = self.report.notes.clone();
-        warnings.extend(self.empty.iter().map(|why| format!("{EMPTY_RUN}: {why}")));
+        [self.report.notes.clone(), self.shortfalls()].concat()
+    }
+
+    /// The warnings about what the run has left untested by chance, such as a fault that took no effect. Other seeds
+    /// usually make up for that.
+    #[must_use]
+    pub fn shortfalls(&self) -> Vec<String> {
+        let mut warnings = Vec::from_iter(self.empty.iter().map(|why| format!("{EMPTY_RUN}: {why}")));
         if self.liveness == Liveness::Excused {
             warnings.push(NO_QUORUM.to_owned());
         }

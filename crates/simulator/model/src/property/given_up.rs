@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 /// A promise that a setting gives up.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -44,4 +44,13 @@ impl fmt::Display for GivenUp {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} weakens the guarantee that {}", self.setting, self.promise)
     }
+}
+
+/// A property that a run has not checked, because a setting gives it up.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TurnedOff {
+    /// The name of the property.
+    pub property: String,
+    /// The path of the setting in the scenario, such as `params.replication`.
+    pub setting: String,
 }

@@ -68,6 +68,10 @@ impl<V: Projection, C: Property<V::Inner>> Property<V::Outer> for Projected<V, C
         C::applies(V::config(config))
     }
 
+    fn turned_off_by(config: &<V::Outer as Process>::Config) -> Option<&'static str> {
+        C::turned_off_by(V::config(config))
+    }
+
     fn new(config: &<V::Outer as Process>::Config, layout: &ClusterLayout) -> Self {
         Self { property: C::new(V::config(config), layout), projection: PhantomData }
     }

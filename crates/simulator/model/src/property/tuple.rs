@@ -15,8 +15,12 @@ use seedstorm_history::operations::History;
 pub trait Properties<P: Process>: Sized {
     /// The description of each property, in order.
     fn infos() -> Vec<PropertyInfo>;
-    /// Which of them are enabled under these settings: those that apply and are not optional.
+    /// Which of them are enabled under these settings: those that apply, and are neither optional nor turned off.
     fn enabled_by_default(config: &P::Config) -> Vec<bool>;
+    /// For each that applies, the setting that [turns it off](Property::turned_off_by).
+    fn turned_off_by(_config: &P::Config) -> Vec<Option<&'static str>> {
+        Vec::new()
+    }
     /// The names of those that have nothing to check under these settings.
     fn inapplicable(_config: &P::Config) -> Vec<&'static str> {
         Vec::new()
@@ -87,7 +91,12 @@ macro_rules! impl_properties {
                 }),*]
             }
             fn enabled_by_default(_config: &P::Config) -> Vec<bool> {
-                vec![$($property::applies(_config) && !$property::OPTIONAL),*]
+                vec![$(
+                    $property::applies(_config) && !$property::OPTIONAL && $property::turned_off_by(_config).is_none()
+                ),*]
+            }
+            fn turned_off_by(_config: &P::Config) -> Vec<Option<&'static str>> {
+                vec![$(if $property::applies(_config) { $property::turned_off_by(_config) } else { None }),*]
             }
             fn inapplicable(_config: &P::Config) -> Vec<&'static str> {
                 let all: &[(&str, bool)] = &[$(($property::NAME, $property::applies(_config))),*];

@@ -8,7 +8,7 @@ use super::bugs::Bug;
 use crate::coordination::{CoordinationConfig, service_config};
 use crate::priority::Ranks;
 use crate::raft::{RaftParams, SyncPolicy};
-use crate::settings::given_up;
+use crate::settings::{first_that_holds, given_up};
 use seedstorm_base::ids::NodeSet;
 use seedstorm_base::time::Span;
 use seedstorm_model::protocol::{GivenUp, InjectedBug, ParamError, Setup};
@@ -119,10 +119,18 @@ pub struct PrimaryBackupConfig {
 impl PrimaryBackupConfig {
     /// Whether no confirmed write may be lost.
     pub(super) fn keeps_writes(&self) -> bool {
-        self.params.fenced
-            && self.params.replication != Replication::Asynchronous
-            && self.params.sync.is_each_write()
-            && !self.may_pass_over_writes()
+        self.lossy_setting().is_none()
+    }
+
+    /// A setting that allows confirmed writes to be lost.
+    pub(super) fn lossy_setting(&self) -> Option<&'static str> {
+        let params = &self.params;
+        first_that_holds(&[
+            (params.replication == Replication::Asynchronous, "replication"),
+            (!params.fenced, "fenced"),
+            (!params.sync.is_each_write(), "sync"),
+            (self.may_pass_over_writes(), if params.priority.is_empty() { "no_failover" } else { "priority" }),
+        ])
     }
 
     /// Whether only some backups have a confirmed write, and another one can be preferred to them.

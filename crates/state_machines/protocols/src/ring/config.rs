@@ -181,6 +181,11 @@ impl RingConfig {
         if sloppy { 0 } else { (read + write).saturating_sub(copies) }
     }
 
+    /// The setting because of which a read and an earlier write may have no copy in common.
+    pub(super) fn setting_without_overlap(&self) -> Option<&'static str> {
+        crate::settings::first_that_holds(&[(self.params.sloppy, "sloppy"), (self.overlap() == 0, "read")])
+    }
+
     /// See [`Protocol::gives_up`](seedstorm_model::protocol::Protocol::gives_up).
     pub(super) fn gives_up(&self) -> Vec<GivenUp> {
         const ON_THE_VIEW: &[&str] =

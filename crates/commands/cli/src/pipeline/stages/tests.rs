@@ -18,6 +18,7 @@ use crate::pipeline::fake::FakeSuite;
 use crate::pipeline::files::Files;
 use crate::pipeline::reproducer_file::reproducer_of;
 use crate::report::TextFormat;
+use crate::report::campaign::ScenarioReport;
 use crate::report::campaign::text::details;
 
 const COMPOSE: &str = "services:
@@ -161,7 +162,7 @@ impl Setup {
         let mut stages = log.stages.into_inner().unwrap();
         stages.dedup();
         let files = out.read_dir().into_iter().flatten().map(|it| it.unwrap().file_name().into_string().unwrap());
-        let report = details(&ended.results, false, TextFormat::PLAIN);
+        let report = details(&ScenarioReport::of(&ended.results), false, TextFormat::PLAIN);
         Ran { ended, stages: stages.join(" "), seconds: suite.clock.seconds(), report, files: files.collect() }
     }
 }

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use super::entries::add_artifacts;
+use super::builder::entries::add_artifacts;
 use super::entry::Entry;
-use super::findings::add_answer;
+use super::text::findings::add_answer;
 use crate::report::TextFormat;
 use crate::report::run::message;
 use crate::report::run::verdict::subtitle;

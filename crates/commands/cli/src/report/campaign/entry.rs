@@ -8,6 +8,7 @@ use seedstorm_kernel::sim::FailureKind;
 use seedstorm_model::explain::Explanation;
 
 use crate::report::TextFormat;
+use crate::report::run::verdict::liveness_title;
 use crate::report::run::{explanation, first_screen};
 use crate::report::terminal::{TextReport, TextStyle};
 
@@ -31,10 +32,8 @@ pub(super) enum Kind {
     Stale,
     /// Something that the tests needed, and that the simulation did not have.
     Obstacle,
-    /// A service has exited, and its restart policy has started it again.
-    Restart,
-    /// A warning of single runs.
-    Caveat,
+    /// The violation of a model that its scenario expects.
+    Expected,
     /// An accepted finding that no longer occurs.
     Outdated,
     /// Something that could not be checked.
@@ -42,6 +41,8 @@ pub(super) enum Kind {
     Note,
     /// How many of the calls were broken.
     Coverage,
+    /// How far a suite had come when the time ran out.
+    Incomplete,
     TooFew,
     Skipped,
     Accepted,
@@ -61,10 +62,9 @@ impl Kind {
         match self {
             Self::Failure(_) | Self::Regression(_) | Self::Nondeterminism | Self::Unusable => Severity::Error,
             Self::Vacuous | Self::Unknown => Severity::Error,
-            Self::Unconfirmed | Self::Warning | Self::Stale | Self::Obstacle | Self::Caveat => Severity::Warning,
-            Self::Restart => Severity::Warning,
+            Self::Unconfirmed | Self::Warning | Self::Stale | Self::Obstacle | Self::Incomplete => Severity::Warning,
             Self::Outdated | Self::Note | Self::Coverage | Self::TooFew => Severity::Note,
-            Self::Skipped | Self::Accepted | Self::Passed => Severity::Note,
+            Self::Skipped | Self::Accepted | Self::Expected | Self::Passed => Severity::Note,
         }
     }
 
@@ -88,7 +88,9 @@ impl Kind {
             Self::Unusable => "unusable",
             Self::Vacuous => "vacuous",
             Self::Unknown => "unknown",
-            Self::Warning | Self::Obstacle | Self::Restart | Self::Caveat => "warning",
+            Self::Warning | Self::Obstacle => "warning",
+            Self::Incomplete => "incomplete",
+            Self::Expected => "expected",
             Self::Unconfirmed => "unconfirmed",
             Self::Stale => "stale",
             Self::Outdated | Self::Note => "note",
@@ -133,11 +135,19 @@ pub(super) enum Content {
 }
 
 /// A labelled detail.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Row {
     pub(super) content: Content,
     pub(super) label: String,
     pub(super) text: String,
+}
+
+impl Row {
+    /// The row as a line of plain text.
+    pub(super) fn plain(&self) -> String {
+        let Self { label, text, .. } = self;
+        if label.is_empty() { text.clone() } else { format!("{}: {text}", label.trim_end_matches(':')) }
+    }
 }
 
 impl Content {
@@ -148,7 +158,7 @@ impl Content {
 
 /// A remark has only a kind and a summary.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Entry<'a> {
+pub(crate) struct Entry<'a> {
     pub(super) kind: Kind,
     pub(super) subject: Subject<'a>,
     pub(super) section: Option<Section>,
@@ -191,11 +201,6 @@ impl Entry<'_> {
         self.kind.severity() == Severity::Error
     }
 
-    /// Whether the summaries of CI systems have its details.
-    pub(super) fn needs_details(&self) -> bool {
-        self.is_error() || self.kind == Kind::Restart
-    }
-
     pub(super) fn is_finding(&self) -> bool {
         matches!(self.kind, Kind::Failure(_) | Kind::Unconfirmed | Kind::Warning)
     }
@@ -230,7 +235,8 @@ impl Entry<'_> {
         let what = match self.kind {
             Kind::Failure(FailureKind::Panic) => "PANIC".to_owned(),
             Kind::Failure(FailureKind::Endless) => "UNKNOWN".to_owned(),
-            Kind::Failure(FailureKind::Safety | FailureKind::Liveness) => format!("VIOLATED: {}", self.title),
+            Kind::Failure(FailureKind::Safety) => format!("VIOLATED: {}", self.title),
+            Kind::Failure(FailureKind::Liveness) => format!("VIOLATED: {}", liveness_title(&self.title)),
             kind if self.frequency.is_empty() => format!("{}: {}", kind.word(), self.line()),
             kind => format!("{}: {}", kind.word(), self.title),
         };
@@ -249,13 +255,7 @@ impl Entry<'_> {
         self.explanation.inspect(|it| explanation::add_text(&mut story, it));
         let mut lines = vec![first_screen::plain(&self.answer), story.into_text().trim_matches('\n').to_owned()];
         lines.extend(self.steps.iter().map(|step| step.what.clone()));
-        for Row { label, text, .. } in self.replay.iter().chain(&self.rows) {
-            lines.push(if label.is_empty() {
-                text.clone()
-            } else {
-                format!("{}: {text}", label.trim_end_matches(':'))
-            });
-        }
+        lines.extend(self.replay.iter().chain(&self.rows).map(Row::plain));
         lines.retain(|line| !line.is_empty());
         lines.join("\n")
     }

@@ -1,43 +1,43 @@
 //! The report of a campaign for GitHub Actions: annotations of the scenario files, and a step summary.
 
-use super::entries;
-use super::entry::{Entry, Kind, Subject};
-use super::text::{failed_runs, proven, scenario_name};
+use super::entry::{Entry, Kind, Severity, Subject};
+use super::report::{Limit, Report, ScenarioReport};
 use crate::report::terminal::{plural, visible};
-use seedstorm_campaign::campaign::{CampaignVerdict, Results};
+use seedstorm_campaign::campaign::CampaignVerdict;
 
 /// GitHub shows no more errors of one step.
 const MAX_ANNOTATIONS: usize = 10;
 
-/// Returns workflow commands that annotate the scenario files, one per line.
-#[must_use]
-pub fn annotations(results: &Results) -> String {
-    annotations_with(results, &str::to_owned)
-}
-
-/// As [`annotations`], with a function that gives a file's path in the repository.
-pub(crate) fn annotations_with(results: &Results, in_repository: &dyn Fn(&str) -> String) -> String {
-    let mut all: Vec<(&str, Entry<'_>)> = Vec::new();
-    for scenario in &results.scenarios {
-        all.extend(entries::of_scenario(scenario).into_iter().map(|entry| (&*scenario.file, entry)));
+/// Returns workflow commands that annotate the scenario files, one per line. `in_repository` gives the path of a file
+/// in the repository.
+pub(crate) fn annotations(report: &Report<'_>, in_repository: &dyn Fn(&str) -> String) -> String {
+    let mut all: Vec<(&str, &Entry<'_>)> = Vec::new();
+    for scenario in &report.scenarios {
+        all.extend(scenario.entries.iter().map(|entry| (scenario.file, entry)));
     }
-    for entry in results.corpus.iter().map(entries::of_corpus_case).chain(entries::of_files(results)) {
+    for entry in report.corpus.iter().chain(&report.files) {
         if let Subject::File(file) = entry.subject {
             all.push((file, entry));
         }
     }
     all.sort_by_key(|(_, entry)| matches!(entry.kind, Kind::Vacuous | Kind::Unknown));
     let (mut errors, mut others) = (Vec::new(), Vec::new());
-    for (file, entry) in &all {
-        let (list, level) = match entry.kind {
-            _ if entry.is_error() => (&mut errors, "error"),
-            Kind::Unconfirmed | Kind::Warning | Kind::Restart | Kind::Stale => (&mut others, "warning"),
-            Kind::Outdated => (&mut others, "notice"),
-            _ => continue,
+    for (file, entry) in all {
+        let (list, level) = match entry.kind.severity() {
+            Severity::Error => (&mut errors, "error"),
+            Severity::Warning => (&mut others, "warning"),
+            Severity::Note if entry.kind == Kind::Outdated => (&mut others, "notice"),
+            Severity::Note => continue,
         };
         let title = if entry.is_finding() { &entry.title } else { entry.kind.word() };
         let text = format!("{}\n{}", entry.in_one_line(), entry.plain_details());
         list.push(command(level, &in_repository(file), title, text.trim_end()));
+    }
+    for scenario in &report.scenarios {
+        for limit in scenario.limits.iter().filter(|limit| limit.severity == Severity::Warning) {
+            let text = format!("{}\n{}", limit.headline(), limit.plain_details());
+            others.push(command("warning", &in_repository(scenario.file), limit.label, text.trim_end()));
+        }
     }
     if errors.len() > MAX_ANNOTATIONS {
         let rest = errors.drain(MAX_ANNOTATIONS - 1..).count();
@@ -61,55 +61,43 @@ fn visible_lines(text: &str) -> String {
 }
 
 /// Formats the step summary in Markdown.
-#[must_use]
-pub fn summary(results: &Results) -> String {
-    let mut text = "## seedstorm\n\n| scenario | seeds | failed | verdict |\n|---|--:|--:|---|\n".to_owned();
-    for scenario in &results.scenarios {
-        let verdict = match scenario.verdict() {
-            CampaignVerdict::Incomplete => "**incomplete**",
-            CampaignVerdict::Holds => "holds",
-            CampaignVerdict::Vacuous => "**vacuous**",
-            CampaignVerdict::Endless => "**unknown**",
-            CampaignVerdict::Differed => "**not deterministic**",
-            CampaignVerdict::Panicked
-            | CampaignVerdict::UnusableFile
-            | CampaignVerdict::Safety
-            | CampaignVerdict::Liveness => "**fails**",
-        };
-        let caveat = escape(&super::caveats::undecided(std::slice::from_ref(scenario)));
-        text += &format!(
-            "| {} | {} | {} | {verdict}{caveat} |\n",
-            escape(&scenario_name(scenario)),
-            scenario.explored.as_ref().map_or(scenario.tally.runs.to_string(), |model| plural(model.states, "state")),
-            failed_runs(scenario)
-        );
+pub(crate) fn summary(report: &Report<'_>) -> String {
+    let mut text = format!("## seedstorm\n\n{}\n", escape(&report.verdict.line));
+    text += "\n| scenario | seeds | failed | verdict |\n|---|--:|--:|---|\n";
+    for ScenarioReport { name, overview, verdict, .. } in &report.scenarios {
+        let word = verdict.word.to_lowercase();
+        let word = if verdict.rank == CampaignVerdict::Holds { word } else { format!("**{word}**") };
+        let (name, caveats) = (escape(name), escape(&verdict.caveats));
+        text += &format!("| {name} | {} | {} | {word}{caveats} |\n", overview.runs, overview.failed);
     }
-    for scenario in &results.scenarios {
-        let entries = entries::of_scenario(scenario);
-        if entries.iter().any(|entry| entry.kind != Kind::TooFew) {
-            let says = proven(scenario) + &super::operations::succeeded(std::slice::from_ref(scenario));
-            text += &format!("\n### {}\n\n{}\n", escape(&scenario_name(scenario)), escape(&says));
-            text.extend(entries.iter().map(item));
+    text.extend(report.limits.iter().map(limit_item));
+    for ScenarioReport { name, verdict, entries, limits, .. } in &report.scenarios {
+        if report.scenarios.len() == 1 || !limits.is_empty() || entries.iter().any(|entry| entry.kind != Kind::TooFew) {
+            text += &format!("\n### {}\n\n{}\n", escape(name), escape(&verdict.line));
+            text.extend(entries.iter().map(item).chain(limits.iter().map(limit_item)));
         }
     }
-    if !results.corpus.is_empty() {
-        let failing = results.corpus.iter().filter(|case| case.is_bad()).count();
-        text +=
-            &format!("\n### Corpus\n\n{failing} of {} failed\n", plural(results.corpus.len() as u64, "corpus case"));
-        let entries = results.corpus.iter().map(entries::of_corpus_case);
-        text.extend(entries.filter(|entry| entry.kind != Kind::Passed).map(|entry| item(&entry)));
+    if !report.corpus.is_empty() {
+        let failing = report.corpus.iter().filter(|case| case.is_error()).count();
+        text += &format!("\n### Corpus\n\n{failing} of {} failed\n", plural(report.corpus.len() as u64, "corpus case"));
+        text.extend(report.corpus.iter().filter(|entry| entry.kind != Kind::Passed).map(item));
     }
-    let files: String = entries::of_files(results).iter().map(item).collect();
+    let files: String = report.files.iter().map(item).collect();
     if files.is_empty() { text } else { format!("{text}\n### Other files\n{files}") }
 }
 
-/// An entry as an item of a list.
+/// An entry as an item of a list. Only errors have their details.
 fn item(entry: &Entry<'_>) -> String {
     let line = escape(&entry.in_one_line());
     match entry.plain_details() {
-        details if entry.needs_details() && !details.is_empty() => format!("\n- **{line}**\n{}", code_block(&details)),
+        details if entry.is_error() && !details.is_empty() => format!("\n- **{line}**\n{}", code_block(&details)),
         _ => format!("\n- {line}\n"),
     }
+}
+
+fn limit_item(limit: &Limit) -> String {
+    let details = if limit.rows.is_empty() { String::new() } else { code_block(&limit.plain_details()) };
+    format!("\n- {}\n{details}", escape(&limit.headline()))
 }
 
 /// Escapes a text for one line of Markdown, which may be a cell of a table.

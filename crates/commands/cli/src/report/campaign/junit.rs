@@ -1,36 +1,31 @@
 //! The report of a campaign in the XML format of JUnit, which most CI systems can show. Each scenario is a suite. It
 //! has a case for each property, test, assertion and route, and for panics, endless runs, determinism and coverage.
 
-use std::collections::{BTreeMap, BTreeSet};
+use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
 
-use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
-
-use super::entries;
 use super::entry::{Entry, Kind, Subject};
-use super::text::{how_often, proven, scenario_name};
-use crate::report::terminal::unknown_note;
-use seedstorm_campaign::campaign::call_summary::{routes, worst_end};
-use seedstorm_campaign::campaign::{Finding, Results, ScenarioResults};
-use seedstorm_kernel::sim::{ENDLESS, FailureKind, PANIC};
-use seedstorm_model::orchestrator::{Assertion, AssertionKind};
-use seedstorm_oracle::results::{AttemptEnd, CallResults};
-
-const NOT_JUDGED: &str = "some of its calls were not tried, or gave no verdict";
+use super::report::{Check, Limit, Report, ScenarioReport, Status};
+use seedstorm_kernel::sim::FailureKind;
 
 /// Returns the report of a campaign as XML.
 ///
 /// # Errors
 /// The report cannot be written as XML.
-pub fn xml(results: &Results) -> Result<String, String> {
-    let mut report = Report::new("seedstorm");
-    report.add_test_suites(results.scenarios.iter().map(scenario_suite));
-    let corpus = results.corpus.iter().map(entries::of_corpus_case).collect();
-    for (name, entries) in [("corpus", corpus), ("files", entries::of_files(results))] {
+pub(crate) fn xml(report: &Report<'_>) -> Result<String, String> {
+    let mut xml = quick_junit::Report::new("seedstorm");
+    xml.add_test_suites(report.scenarios.iter().map(scenario_suite));
+    for (name, entries) in [("corpus", &report.corpus), ("files", &report.files)] {
         if !entries.is_empty() {
-            report.add_test_suite(suite(name, entries.iter().map(file_case)));
+            xml.add_test_suite(suite(name, entries.iter().map(file_case)));
         }
     }
-    report.to_string().map_err(|error| error.to_string())
+    if !report.repeats_scenario {
+        // The cases of the other suites have the failures.
+        let mut summary = TestCase::new("summary", TestCaseStatus::success());
+        summary.set_system_out(output(&report.verdict.line, &report.limits, &[]));
+        xml.add_test_suite(suite("campaign", [summary]));
+    }
+    xml.to_string().map_err(|error| error.to_string())
 }
 
 fn suite(name: &str, cases: impl IntoIterator<Item = TestCase>) -> TestSuite {
@@ -52,80 +47,44 @@ fn file_case(entry: &Entry<'_>) -> TestCase {
     TestCase::new(if let Subject::File(file) = entry.subject { file } else { "scenarios" }, status)
 }
 
-/// The status of each route unless it has a violation. One that was not judged is skipped, with the reason.
-fn statuses_of_routes(calls: &CallResults) -> Vec<(&str, TestCaseStatus)> {
-    let mut unjudged: BTreeMap<&str, String> = BTreeMap::new();
-    for route in &calls.write_routes {
-        unjudged.extend(route.not_judged.map(|why| (&*route.route, format!("not judged: {}", why.words().join("; ")))));
-    }
-    let mut all = Vec::new();
-    for (route, points) in routes(calls) {
-        let is_tried =
-            worst_end(&points, None) != Some(AttemptEnd::Inconclusive) && points.iter().all(|point| point.is_tried());
-        let why = unjudged.remove(route).or((!is_tried).then(|| NOT_JUDGED.to_owned()));
-        all.push((route, why.map_or_else(TestCaseStatus::success, |why| skipped(&why))));
-    }
-    all.extend(unjudged.into_iter().map(|(route, why)| (route, skipped(&why))));
-    all
-}
-
-fn scenario_suite(scenario: &ScenarioResults) -> TestSuite {
-    let (tally, entries) = (&scenario.tally, entries::of_scenario(scenario));
+fn scenario_suite(scenario: &ScenarioReport<'_>) -> TestSuite {
     let case = |name: &str, subject: Subject<'_>, otherwise: TestCaseStatus| {
         // An assertion that was never reached fails its own case, and that of the coverage.
         let is_meant =
             |it: &&Entry<'_>| it.subject == subject || subject == Subject::Coverage && it.kind == Kind::Vacuous;
-        TestCase::new(name, failure(&entries.iter().filter(is_meant).collect::<Vec<_>>()).unwrap_or(otherwise))
+        TestCase::new(name, failure(&scenario.entries.iter().filter(is_meant).collect::<Vec<_>>()).unwrap_or(otherwise))
     };
     let mut cases = Vec::new();
-    for (name, &evaluated) in &tally.evaluated {
-        let otherwise = if evaluated > 0 { TestCaseStatus::success() } else { skipped("only checked vacuously") };
-        let mut case = case(name, Subject::Property(name), otherwise);
-        tally.unknown.get(name).map(|&times| case.set_system_out(unknown_note(times)));
+    for Check { name, subject, status, reason } in &scenario.checks {
+        let mut case = match status {
+            Status::Passed => case(name, *subject, TestCaseStatus::success()),
+            Status::Skipped => case(name, *subject, skipped(reason)),
+            Status::Failed => case(name, *subject, non_success(Kind::Failure(FailureKind::Safety), reason, reason)),
+        };
+        if let Some(assertion) = scenario.tables.assertions.get(name) {
+            case.set_system_out(format!("{} {}", assertion.kind.name(), assertion.location).trim_end().to_owned());
+        } else if *status == Status::Passed && !reason.is_empty() {
+            case.set_system_out(reason);
+        }
         cases.push(case);
-    }
-    for (name, assertion) in &tally.assertions {
-        let mut case = case(name, Subject::Property(name), assertion_status(scenario, assertion));
-        case.set_system_out(format!("{} {}", assertion.kind.name(), assertion.location).trim_end().to_owned());
-        cases.push(case);
-    }
-    let mut names: BTreeSet<&str> = tally.findings.iter().map(Finding::name).chain([PANIC, ENDLESS]).collect();
-    names.retain(|name| !tally.evaluated.contains_key(*name) && !tally.assertions.contains_key(*name));
-    cases.extend(names.into_iter().map(|name| case(name, Subject::Property(name), TestCaseStatus::success())));
-    for (route, otherwise) in scenario.calls.iter().flat_map(statuses_of_routes) {
-        cases.push(case(&format!("calls of {route}"), Subject::Route(route), otherwise));
     }
     cases.push(case("determinism", Subject::Determinism, TestCaseStatus::success()));
     let mut seen = case("seen", Subject::Coverage, TestCaseStatus::success());
-    let remarks: Vec<String> = entries.iter().filter(|entry| !entry.is_error()).map(remark).collect();
-    if !remarks.is_empty() {
-        seen.set_system_out(remarks.join("\n"));
-    }
-    let mut suite = suite(&scenario_name(scenario), cases.into_iter().chain([seen]));
-    suite.add_property(("protocol", scenario.protocol.as_str()));
-    suite.add_property(("seeds", tally.runs.to_string().as_str()));
-    let says = proven(scenario) + &super::operations::succeeded(std::slice::from_ref(scenario));
-    suite.add_property(("says", says.as_str()));
+    seen.set_system_out(output(&scenario.verdict.line, &scenario.limits, &scenario.entries));
+    let mut suite = suite(&scenario.name, cases.into_iter().chain([seen]));
+    suite.add_property(("protocol", scenario.protocol));
+    suite.add_property(("seeds", scenario.overview.seeds.to_string().as_str()));
+    suite.add_property(("says", scenario.verdict.line.as_str()));
     suite
 }
 
-fn remark(entry: &Entry<'_>) -> String {
-    let line = entry.in_one_line();
-    if entry.needs_details() { format!("{line}\n{}", entry.plain_details()) } else { line }
-}
-
-/// The status of an assertion without an entry. A run reports only one of its failed assertions, so it may still have
-/// failed. In a suite, each failure that counts has an entry.
-fn assertion_status(scenario: &ScenarioResults, assertion: &Assertion) -> TestCaseStatus {
-    if assertion.failed > 0 && scenario.tally.suite.is_none() {
-        let often = how_often([assertion.failed, 0], scenario);
-        let message = format!("it failed in runs that have another finding ({often})");
-        non_success(Kind::Failure(FailureKind::Safety), &message, &message)
-    } else if assertion.is_missing() || assertion.kind == AssertionKind::TestCase && assertion.passed == 0 {
-        TestCaseStatus::skipped()
-    } else {
-        TestCaseStatus::success()
-    }
+/// A verdict with all that has no case of its own: its limits, and the entries that are no errors.
+fn output(verdict: &str, limits: &[Limit], entries: &[Entry<'_>]) -> String {
+    let mut lines = vec![verdict.to_owned()];
+    lines.extend(limits.iter().flat_map(|limit| [limit.headline(), limit.plain_details()]));
+    lines.extend(entries.iter().filter(|entry| !entry.is_error()).map(Entry::in_one_line));
+    lines.retain(|line| !line.is_empty());
+    lines.join("\n")
 }
 
 /// A failure with the errors among these entries, or `None` if there are none.
@@ -157,6 +116,8 @@ fn non_success(kind: Kind, message: &str, content: &str) -> TestCaseStatus {
 
 fn skipped(message: &str) -> TestCaseStatus {
     let mut status = TestCaseStatus::skipped();
-    status.set_message(message);
+    if !message.is_empty() {
+        status.set_message(message);
+    }
     status
 }

@@ -1,77 +1,83 @@
 //! The HTML report of a gate: its findings with links to their files, and what its runs have reached. It has no script.
 
-use super::entry::{Content, Entry, Row};
-use super::text::{campaign_verdict, scenario_title, scenario_verdict, verdict_word};
-use super::{calls_page, entries};
+mod routes;
+
+use super::entry::{Content, Entry, Row, Severity};
+use super::report::{Limit, Report, ScenarioReport, Tables};
+use crate::report::assertions;
 use crate::report::html::{Escaped, THEME};
 use crate::report::run::{answer_page, explanation, race_page};
-use crate::report::terminal::{TextStyle, clipped, count, plural, short_duration, without_colours};
-use seedstorm_campaign::campaign::{Results, ScenarioResults, Tally};
+use crate::report::terminal::{Table, TextStyle, clipped, count, plural, without_colours};
 
 /// Returns the address by which the report reaches a saved file.
 type Locate<'a> = &'a dyn Fn(&str) -> String;
 
-/// A row of a table: its style, its name and its numbers.
-type Counts = (TextStyle, String, Vec<u64>);
-
-fn class(style: TextStyle) -> String {
-    if style == TextStyle::Aside { "dim".to_owned() } else { format!("{style:?}").to_lowercase() }
-}
-
-fn warning_if(is_doubtful: bool) -> TextStyle {
-    if is_doubtful { TextStyle::Warning } else { TextStyle::Plain }
-}
-
-fn table(title: &str, columns: &[&str], rows: impl Iterator<Item = Counts>) -> String {
-    let row = |(style, name, numbers): Counts| {
-        let cells: Vec<String> = numbers.into_iter().map(count).collect();
-        format!("<tr class=\"{}\"><td>{}<td>{}</tr>\n", class(style), Escaped(clipped(&name, 300)), cells.join("<td>"))
-    };
-    match rows.map(row).collect::<String>() {
-        rows if rows.is_empty() => rows,
-        rows => format!("<div><h3>{title}</h3><table><tr><th>{}</tr>\n{rows}</table></div>\n", columns.join("<th>")),
+fn class(style: TextStyle) -> &'static str {
+    match style {
+        TextStyle::Plain | TextStyle::Heading => "plain",
+        TextStyle::Aside => "dim",
+        TextStyle::Good => "good",
+        TextStyle::Bad => "bad",
+        TextStyle::Warning => "warning",
     }
 }
 
-fn checks(tally: &Tally) -> String {
-    let failures = |name: &str| {
-        tally
-            .findings
-            .iter()
-            .chain(&tally.expected)
-            .filter(|it| it.shape.property == name)
-            .map(|it| it.count + it.branches)
-            .sum()
+fn table(title: &str, table: &Table) -> String {
+    if table.is_empty() {
+        return String::new();
+    }
+    let cells = |tag: &str, texts: &[String]| {
+        let mut html = String::new();
+        for (column, (text, &is_left)) in texts.iter().zip(&table.left).enumerate() {
+            let class = if is_left && column > 0 { " class=\"words\"" } else { "" };
+            html += &format!("<{tag}{class}>{}", Escaped(clipped(text, 300)));
+        }
+        html
     };
-    let properties = tally.evaluated.iter().map(|(name, &evaluated)| {
-        let (unknown, failed) = (tally.unknown.get(name).copied().unwrap_or(0), failures(name));
-        let style = if failed > 0 { TextStyle::Bad } else { warning_if(evaluated == 0 || unknown > 0) };
-        (style, name.clone(), vec![evaluated, unknown, failed])
-    });
-    let assertions = tally.assertions.iter().map(|(name, it)| {
-        let style = if it.failed > 0 { TextStyle::Bad } else { warning_if(it.is_missing()) };
-        let location = if it.location.is_empty() { String::new() } else { format!(" ({})", it.location) };
-        (style, format!("{}: {name}{location}", it.kind.name()), vec![it.reached, it.passed, it.failed])
-    });
-    table("Properties", &["", "evaluated", "no verdict", "failed runs"], properties)
-        + &table("Tests and assertions", &["", "runs that reached it", "passed", "failed"], assertions)
+    let mut html = format!("<div><h3>{title}</h3><table><tr>{}</tr>\n", cells("th", &table.header));
+    for (style, texts) in &table.rows {
+        html += &format!("<tr class=\"{}\">{}</tr>\n", class(*style), cells("td", texts));
+    }
+    html + "</table></div>\n"
 }
 
-fn activity(tally: &Tally) -> String {
-    let faults = tally.ledger.used().map(|it| {
-        (warning_if(it.took_effect == 0), it.kind.to_string(), vec![it.planned, it.took_effect, it.overlapped])
-    });
-    let points =
-        tally.points.iter().map(|(name, it)| (warning_if(it.hit == 0), name.clone(), vec![it.reached, it.hit]));
-    let operations = tally
-        .by_operation
-        .iter()
-        .map(|(name, it)| (warning_if(it.ok == 0), name.clone(), vec![it.ok, it.fail, it.info]));
-    let facts = tally.facts.iter().map(|(name, &reported)| (TextStyle::Plain, name.clone(), vec![reported]));
-    table("Faults", &["", "planned", "took effect", "during operations"], faults)
-        + &table("Fault points", &["", "reached", "hit"], points)
-        + &table("Operations", &["", "succeeded", "failed", "unknown"], operations)
-        + &table("Facts", &["", "reported"], facts)
+fn tables(tables: &Tables<'_>) -> String {
+    let mut assertions = Table::new(&["<", "runs that reached it", "passed", "failed"]);
+    for (name, it) in tables.assertions {
+        let location = if it.location.is_empty() { String::new() } else { format!(" ({})", it.location) };
+        let name = format!("{}: {name}{location}", it.kind.name());
+        assertions.row(assertions::style(it), vec![name, count(it.reached), count(it.passed), count(it.failed)]);
+    }
+    let mut facts = Table::new(&["<", "reported"]);
+    tables.facts.iter().for_each(|&(name, times)| facts.row(TextStyle::Plain, vec![name.to_owned(), count(times)]));
+    let all = [
+        table("Properties", &tables.invariants),
+        table("Tests and assertions", &assertions),
+        tables.faults.as_ref().map(|faults| table("Faults", faults)).unwrap_or_default(),
+        table("Fault points", &tables.points),
+        table("Operations", &tables.operations),
+        table("Facts", &facts),
+    ];
+    format!("<div class=\"tables\">\n{}</div>\n", all.concat())
+}
+
+/// A list of labelled rows, which begins with the items in `html`.
+fn list<'a>(mut html: String, rows: impl IntoIterator<Item = &'a Row>, locate: Locate<'_>) -> String {
+    for Row { content, label, text } in rows {
+        let label = label.trim_end_matches(':');
+        html += &match content {
+            Content::Text | Content::Command => answer_page::row(label, text),
+            Content::Reproducer | Content::File => {
+                format!("<dt>{label}</dt><dd><a href=\"{}\">{}</a></dd>\n", Escaped(locate(text)), Escaped(text))
+            }
+        };
+    }
+    if html.is_empty() { html } else { format!("<dl>\n{html}</dl>\n") }
+}
+
+fn limit(limit: &Limit, locate: Locate<'_>) -> String {
+    let class = class(if limit.severity == Severity::Note { TextStyle::Aside } else { TextStyle::Warning });
+    format!("<p class=\"{class}\">{}</p>\n{}", Escaped(limit.headline()), list(String::new(), &limit.rows, locate))
 }
 
 /// All of an entry that follows its headline.
@@ -82,19 +88,7 @@ fn details(entry: &Entry<'_>, locate: Locate<'_>) -> String {
         html += &format!("<ol>\n{}</ol>\n", steps.collect::<String>());
     }
     html.extend(entry.answer.race.as_ref().map(race_page::html));
-    let mut rows = answer_page::summary(&entry.answer);
-    for Row { content, label, text } in entry.replay.iter().chain(&entry.rows) {
-        let label = label.trim_end_matches(':');
-        rows += &match content {
-            Content::Text | Content::Command => answer_page::row(label, text),
-            Content::Reproducer | Content::File => {
-                format!("<dt>{label}</dt><dd><a href=\"{}\">{}</a></dd>\n", Escaped(locate(text)), Escaped(text))
-            }
-        };
-    }
-    if !rows.is_empty() {
-        html += &format!("<dl>\n{rows}</dl>\n");
-    }
+    html += &list(answer_page::summary(&entry.answer), entry.replay.iter().chain(&entry.rows), locate);
     html += &answer_page::differences(&entry.answer, "h4", &[]);
     if !entry.seeds.is_empty() {
         let seeds =
@@ -121,44 +115,37 @@ fn entry(entry: &Entry<'_>, locate: Locate<'_>) -> String {
     format!("<div class=\"finding{warned}\"><h3 class=\"{class}\">{headline}</h3>\n{body}</div>\n")
 }
 
-fn section(number: usize, scenario: &ScenarioResults, locate: Locate<'_>) -> String {
-    let (tally, (style, verdict)) = (&scenario.tally, scenario_verdict(scenario));
-    let mut html = format!(
-        "<h2 id=\"s{number}\">{}</h2>\n<p class=\"{}\">{}</p>\n",
-        Escaped(scenario_title(scenario)),
-        class(style),
-        Escaped(verdict)
-    );
-    html += &format!(
-        "<p class=\"dim\">{} of virtual time, {}</p>\n",
-        short_duration(tally.lasted),
-        plural(tally.events, "event")
-    );
-    html.extend(entries::of_scenario(scenario).iter().map(|it| entry(it, locate)));
-    html += &scenario.calls.as_ref().map(calls_page::coverage).unwrap_or_default();
-    html + &format!("<div class=\"tables\">\n{}{}</div>\n", checks(tally), activity(tally))
+fn section(number: usize, scenario: &ScenarioReport<'_>, locate: Locate<'_>) -> String {
+    let ScenarioReport { title, verdict, .. } = scenario;
+    let mut html = format!("<h2 id=\"s{number}\">{}</h2>\n", Escaped(title));
+    html += &format!("<p class=\"{}\">{}</p>\n", class(verdict.style), Escaped(&verdict.line));
+    let (findings, remarks): (Vec<_>, Vec<_>) =
+        scenario.entries.iter().partition(|it| it.is_error() || it.is_finding());
+    html.extend(findings.into_iter().map(|it| entry(it, locate)));
+    html.extend(scenario.limits.iter().map(|it| limit(it, locate)));
+    html.extend(remarks.into_iter().map(|it| entry(it, locate)));
+    let mut statistics: String =
+        scenario.statistics.iter().map(|(label, text)| answer_page::row(label, text)).collect();
+    statistics.extend(scenario.repeated.iter().map(|text| answer_page::row("determinism", text)));
+    html + &list(statistics, [], locate) + &routes::html(&scenario.tables.routes) + &tables(&scenario.tables)
 }
 
 /// Returns the HTML file.
-pub(crate) fn html(results: &Results, locate: Locate<'_>) -> String {
-    let (style, verdict) = campaign_verdict(results);
-    let mut body = format!("<h1 class=\"{}\">{}</h1>\n", class(style), Escaped(&verdict));
-    let of_files = entries::of_files(results).into_iter().chain(results.corpus.iter().map(entries::of_corpus_case));
-    body.extend(of_files.map(|it| entry(&it, locate)));
+pub(crate) fn html(report: &Report<'_>, locate: Locate<'_>) -> String {
+    let verdict = &report.verdict.line;
+    let mut body = format!("<h1 class=\"{}\">{}</h1>\n", class(report.verdict.style), Escaped(verdict));
+    body.extend(report.files.iter().chain(&report.corpus).map(|it| entry(it, locate)));
+    body.extend(report.limits.iter().map(|it| limit(it, locate)));
     // Those that fail come first.
-    let mut scenarios: Vec<&ScenarioResults> = results.scenarios.iter().collect();
-    scenarios.sort_by_key(|scenario| scenario.verdict());
+    let mut scenarios: Vec<&ScenarioReport<'_>> = report.scenarios.iter().collect();
+    scenarios.sort_by_key(|scenario| scenario.verdict.rank);
     if scenarios.len() > 1 {
-        let item = |(number, scenario): (usize, &&ScenarioResults)| {
-            let (style, word) = verdict_word(scenario.verdict());
-            format!(
-                "<li><a href=\"#s{number}\">{}</a> <span class=\"{}\">{}</span>\n",
-                Escaped(scenario_title(scenario)),
-                class(style),
-                Escaped(word)
-            )
-        };
-        body += &format!("<ul>\n{}</ul>\n", scenarios.iter().enumerate().map(item).collect::<String>());
+        body += "<ul>\n";
+        for (number, ScenarioReport { title, verdict, .. }) in scenarios.iter().enumerate() {
+            let (title, class, word) = (Escaped(title), class(verdict.style), verdict.word);
+            body += &format!("<li><a href=\"#s{number}\">{title}</a> <span class=\"{class}\">{word}</span>\n");
+        }
+        body += "</ul>\n";
     }
     body.extend(scenarios.iter().enumerate().map(|(number, scenario)| section(number, scenario, locate)));
     format!(

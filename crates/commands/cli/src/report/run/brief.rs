@@ -1,7 +1,7 @@
 //! A run in a few lines.
 
 use super::setup::{RunSetup, layout_text};
-use super::summary;
+use super::summary::{self, Status};
 use crate::report::terminal::{TextFormat, TextReport, TextStyle, clipped, count, plural, short_duration};
 use seedstorm_application::stored;
 use seedstorm_kernel::scenario::Scenario;
@@ -23,7 +23,7 @@ pub(crate) fn text(run: &RunSetup<'_>, outcome: &Outcome, format: TextFormat) ->
         summary::add_messages(&mut out, &outcome.counters);
         summary::add_figures(&mut out, outcome);
         add_detection(&mut out, outcome);
-        add_invariants(&mut out, outcome);
+        add_invariants(&mut out, run, outcome);
     }
     crate::report::assertions::add_results(&mut out, &outcome.assertions);
     summary::add_ending(&mut out, runner, scenario, outcome);
@@ -80,13 +80,20 @@ fn add_detection(out: &mut TextReport, outcome: &Outcome) {
     }
 }
 
-fn add_invariants(out: &mut TextReport, outcome: &Outcome) {
+fn add_invariants(out: &mut TextReport, run: &RunSetup<'_>, outcome: &Outcome) {
     if outcome.properties.is_empty() {
         return;
     }
-    let idle = outcome.properties.iter().filter(|line| line.evaluated == 0).map(|line| line.info.name);
-    let idle: Vec<&str> = idle.collect();
-    let held = outcome.properties.len() - idle.len() - outcome.counted.len();
-    let idle = if idle.is_empty() { String::new() } else { format!("; never evaluated: {}", idle.join(", ")) };
-    out.row("invariants", &format!("{held} held{idle}"));
+    let with = |status: Status| {
+        let lines =
+            outcome.properties.iter().filter(|line| Status::of(line, run.runner, run.scenario, outcome) == status);
+        lines.map(|line| line.info.name).collect::<Vec<&str>>()
+    };
+    let mut text = format!("{} held", with(Status::Held).len());
+    for (label, names) in [("no verdict", with(Status::Unknown)), ("never evaluated", with(Status::NeverEvaluated))] {
+        if !names.is_empty() {
+            text += &format!("; {label}: {}", names.join(", "));
+        }
+    }
+    out.row("invariants", &text);
 }

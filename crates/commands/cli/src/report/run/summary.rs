@@ -4,8 +4,9 @@ use crate::report::restarts;
 use crate::report::terminal::{
     Table, TextFormat, TextReport, TextStyle, count, plural, share, short_duration, unknown_note,
 };
-use crate::report::{assertions, ledger, phrases};
+use crate::report::{assertions, ledger, phrases, unchecked};
 use seedstorm_base::digits::one_or_many;
+use seedstorm_campaign::campaign::{holds_unless_seen, unchecked_in_run};
 use seedstorm_campaign::runner::Runner;
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_kernel::sim::{
@@ -24,8 +25,10 @@ pub fn text(runner: &dyn Runner, scenario: &Scenario, outcome: &Outcome, format:
     let mut out = TextReport::new(format);
     out.raw("");
     out.line(TextStyle::Heading, "Results");
-    ledger::add_faults(&mut out, outcome.ledger.used().filter(|line| line.planned > 0));
-    ledger::add_points(&mut out, &outcome.points);
+    ledger::add_faults(&mut out, &ledger::faults(outcome.ledger.used().filter(|line| line.planned > 0)));
+    if !outcome.points.is_empty() {
+        out.table("fault points", &ledger::points(&outcome.points));
+    }
     add_facts(&mut out, runner, scenario, outcome);
     add_clients(&mut out, outcome);
     super::losses::add(&mut out, outcome);
@@ -35,7 +38,7 @@ pub fn text(runner: &dyn Runner, scenario: &Scenario, outcome: &Outcome, format:
     add_nodes(&mut out, &outcome.counters, outcome.traffic.as_ref());
     add_measures(&mut out, &outcome.measures);
     add_figures(&mut out, outcome);
-    add_invariants(&mut out, scenario, outcome);
+    add_invariants(&mut out, runner, scenario, outcome);
     assertions::add_results(&mut out, &outcome.assertions);
     add_ending(&mut out, runner, scenario, outcome);
     out.into_text()
@@ -57,6 +60,11 @@ pub(super) fn add_ending(out: &mut TextReport, runner: &dyn Runner, scenario: &S
     out.row("length", &format!("{} of virtual time, {}", outcome.ended_at, plural(outcome.events, "event")));
     out.row("digest", &outcome.digest.to_string());
     add_notes(out, runner, scenario, outcome);
+    let unchecked = unchecked_in_run(scenario, outcome);
+    if outcome.violation.is_none() && !unchecked.is_empty() {
+        out.row_in(TextStyle::Warning, unchecked::LABEL, &unchecked::text(&unchecked, 1));
+        out.row_to_copy(unchecked::TO_CHECK, &unchecked::options(&unchecked, &scenario.checks));
+    }
 }
 
 pub(super) fn add_notes(out: &mut TextReport, runner: &dyn Runner, scenario: &Scenario, outcome: &Outcome) {
@@ -284,18 +292,43 @@ fn list_counts(parts: &[(u64, &str)]) -> String {
     shown.map(|(_, (n, what))| format!("{} {what}", count(*n))).collect::<Vec<String>>().join(", ")
 }
 
-fn add_invariants(out: &mut TextReport, scenario: &Scenario, outcome: &Outcome) {
+/// What has become of a property in a run.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Status {
+    Violated,
+    /// It was violated, and the run went on.
+    Counted,
+    Unknown,
+    NeverEvaluated,
+    Held,
+}
+
+impl Status {
+    pub(super) fn of(line: &PropertyCounts, runner: &dyn Runner, scenario: &Scenario, outcome: &Outcome) -> Self {
+        let name = line.info.name;
+        // A whole run without the event that such a check forbids has passed it.
+        let is_passed_by_absence = outcome.violation.is_none()
+            && scenario.checks.iter().any(|check| check == name)
+            && holds_unless_seen(runner, name);
+        match line.evaluated {
+            _ if outcome.violation.as_ref().is_some_and(|violation| violation.property == name) => Self::Violated,
+            _ if outcome.counted.iter().any(|counted| counted.first.property == name) => Self::Counted,
+            0 if line.unknown > 0 => Self::Unknown,
+            0 if !is_passed_by_absence => Self::NeverEvaluated,
+            _ => Self::Held,
+        }
+    }
+}
+
+fn add_invariants(out: &mut TextReport, runner: &dyn Runner, scenario: &Scenario, outcome: &Outcome) {
     let mut table = Table::new(&["<", "<", "evaluated", "<"]);
     for line in &outcome.properties {
-        let broken = outcome.violation.as_ref().is_some_and(|violation| violation.property == line.info.name);
-        let (style, word) = match line.evaluated {
-            _ if broken => (TextStyle::Bad, "VIOLATED"),
-            _ if outcome.counted.iter().any(|counted| counted.first.property == line.info.name) => {
-                (TextStyle::Warning, "counted")
-            }
-            0 if line.unknown > 0 => (TextStyle::Warning, "unknown"),
-            0 => (TextStyle::Warning, "never evaluated"),
-            _ => (TextStyle::Plain, "held"),
+        let (style, word) = match Status::of(line, runner, scenario, outcome) {
+            Status::Violated => (TextStyle::Bad, "VIOLATED"),
+            Status::Counted => (TextStyle::Warning, "counted"),
+            Status::Unknown => (TextStyle::Warning, "unknown"),
+            Status::NeverEvaluated => (TextStyle::Warning, "never evaluated"),
+            Status::Held => (TextStyle::Plain, "held"),
         };
         let cells = vec![
             line.info.name.to_owned(),

@@ -6,12 +6,12 @@ use serde::Serialize;
 use super::explanation;
 use super::first_screen::{self, LONGEST_VALUE};
 use crate::report::ledger::longest_fault;
-use crate::report::phrases;
 use crate::report::terminal::{TextFormat, TextReport, TextStyle, plural, without_colours, without_middle};
+use crate::report::{phrases, unchecked};
 use seedstorm_base::ids::NodeNames;
 use seedstorm_base::time::Span;
 use seedstorm_campaign::campaign::answer::{Answer, SERVICE_ENDED, failure_title};
-use seedstorm_campaign::campaign::holds_unless_seen;
+use seedstorm_campaign::campaign::{CONVERGENCE, holds_unless_seen};
 use seedstorm_campaign::runner::{KERNEL_PROPERTIES, Runner, tight_timeout};
 use seedstorm_kernel::scenario::{Expect, Scenario};
 use seedstorm_kernel::sim::{DIAGNOSIS, ENDLESS, Failure, FailureKind, Liveness, Outcome, PANIC};
@@ -213,10 +213,8 @@ pub(in crate::report) fn headline(
             (TextStyle::Warning, "HOLDS VACUOUSLY: nothing happened before the faults stopped".to_owned())
         }
         RunVerdict::Holds => {
-            let (style, line) = passing_headline(absences, outcome);
-            let exits =
-                crate::report::restarts::after_verdict(outcome.restarts.iter().map(|it| (&it.service, it.exits)));
-            (if exits.is_empty() { style } else { TextStyle::Warning }, line + &exits)
+            let ((style, line), caveats) = (passing_headline(absences, outcome), caveats_of_pass(outcome));
+            (if caveats.is_empty() { style } else { TextStyle::Warning }, line + &caveats)
         }
         RunVerdict::Broke { kind: FailureKind::Safety, property } if name.is_some_and(|name| name != property) => {
             (TextStyle::Bad, format!("VIOLATED: {}, at {at}", name.unwrap_or(property)))
@@ -225,7 +223,8 @@ pub(in crate::report) fn headline(
             (TextStyle::Bad, format!("VIOLATED: {property}, a safety property, at {at}"))
         }
         RunVerdict::Broke { kind: FailureKind::Liveness, property } => {
-            (TextStyle::Bad, format!("VIOLATED: {property}, a liveness property, checked at {at}"))
+            let kind = if property == CONVERGENCE { ", a liveness property" } else { "" };
+            (TextStyle::Bad, format!("VIOLATED: {}{kind}, checked at {at}", liveness_title(property)))
         }
         RunVerdict::Broke { kind: FailureKind::Panic, .. } => (TextStyle::Bad, format!("PANICKED at {at}")),
         RunVerdict::Broke { kind: FailureKind::Endless, .. } => {
@@ -253,13 +252,31 @@ pub(in crate::report) fn headline(
         }
         RunVerdict::Counted { properties } => (
             TextStyle::Warning,
-            format!("VIOLATED, AS THE SETTINGS ALLOW: {}; all other invariants held", properties.join(", ")),
+            format!("VIOLATED, AS THE SETTINGS ALLOW: {}; all other invariants held", properties.join(", "))
+                + &caveats_of_pass(outcome),
         ),
         RunVerdict::CutShort if !outcome.counted.is_empty() => {
             (TextStyle::Warning, format!("STOPPED at {at}, after violations that were counted"))
         }
         RunVerdict::CutShort => (TextStyle::Warning, format!("STOPPED at {at}: no violation so far")),
     }
+}
+
+/// What a headline calls a failure of liveness. The name alone could be misread, because a property such as `agreement`
+/// also has a part that is about safety.
+pub(in crate::report) fn liveness_title(property: &str) -> String {
+    if property == CONVERGENCE { property.to_owned() } else { format!("liveness ({property} was not reached in time)") }
+}
+
+/// The clauses that end a pass: services that have exited, and properties that settings have turned off.
+fn caveats_of_pass(outcome: &Outcome) -> String {
+    let mut text = crate::report::restarts::after_verdict(outcome.restarts.iter().map(|it| (&it.service, it.exits)));
+    let mut turned_off: Vec<&str> = outcome.turned_off.iter().map(|it| it.property.as_str()).collect();
+    turned_off.sort_unstable();
+    if !turned_off.is_empty() {
+        text += &format!("; {}: {}", unchecked::LABEL, turned_off.join(", "));
+    }
+    text
 }
 
 /// Says what a run without a violation has shown, and what it has not.
@@ -290,7 +307,9 @@ fn passing_headline(absences: &[String], outcome: &Outcome) -> (TextStyle, Strin
         _ if has_passed => "no test, assertion or invariant failed",
         0 if !absences.is_empty() => &absences,
         0 => "nothing failed",
-        _ if evaluated < outcome.properties.len() => "every invariant that was evaluated held",
+        _ if evaluated < outcome.properties.len() || !outcome.turned_off.is_empty() => {
+            "every invariant that was evaluated held"
+        }
         _ => "every invariant held",
     };
     let has_faults = outcome.has_faults();

@@ -80,8 +80,8 @@ impl Property<Worker> for ConsistentCut {
     const NAME: &'static str = "consistent_cut";
     const ABOUT: &'static str = "each coordinated checkpoint is a consistent cut, and so are the states of all workers";
 
-    fn applies(config: &CheckpointConfig) -> bool {
-        config.is_coordinated()
+    fn turned_off_by(config: &CheckpointConfig) -> Option<&'static str> {
+        (!config.is_coordinated()).then_some("method")
     }
 
     fn new(config: &CheckpointConfig, _layout: &ClusterLayout) -> Self {

@@ -35,6 +35,10 @@ impl Property<Coordination> for CallsCounted {
         config.has("caller")
     }
 
+    fn turned_off_by(config: &CoordinationConfig) -> Option<&'static str> {
+        (!config.params.nonces).then_some("nonces")
+    }
+
     fn new(_config: &CoordinationConfig, _layout: &ClusterLayout) -> Self {
         Self { calls: 0, counted: BTreeSet::new(), counter: 0, revision: 0, key: calls() }
     }

@@ -26,6 +26,10 @@ impl Property<Coordination> for NoLostUpdates {
         config.has("worker")
     }
 
+    fn turned_off_by(config: &CoordinationConfig) -> Option<&'static str> {
+        (!config.params.fenced).then_some("fenced")
+    }
+
     fn new(_config: &CoordinationConfig, _layout: &ClusterLayout) -> Self {
         Self { stored: Updates::default(), confirmed: BTreeSet::new(), lost: BTreeSet::new() }
     }

@@ -15,7 +15,11 @@ impl Property<Coordination> for TokensGrow {
     const NEEDS_FACT: &'static str = "stored";
 
     fn applies(config: &CoordinationConfig) -> bool {
-        config.params.fenced && config.has("worker")
+        config.has("worker")
+    }
+
+    fn turned_off_by(config: &CoordinationConfig) -> Option<&'static str> {
+        (!config.params.fenced).then_some("fenced")
     }
 
     fn new(_config: &CoordinationConfig, _layout: &ClusterLayout) -> Self {

@@ -18,7 +18,11 @@ impl<C: Property<PrimaryBackup> + Debug> Property<PrimaryBackup> for KeptPromise
     const ABOUT: &'static str = C::ABOUT;
 
     fn applies(config: &PrimaryBackupConfig) -> bool {
-        config.keeps_writes() && C::applies(config)
+        C::applies(config)
+    }
+
+    fn turned_off_by(config: &PrimaryBackupConfig) -> Option<&'static str> {
+        config.lossy_setting()
     }
 
     fn new(config: &PrimaryBackupConfig, layout: &ClusterLayout) -> Self {

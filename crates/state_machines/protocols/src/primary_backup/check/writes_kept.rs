@@ -64,6 +64,10 @@ impl<const PROMISED: bool> Property<PrimaryBackup> for WritesKept<PROMISED> {
         config.keeps_writes() == PROMISED
     }
 
+    fn turned_off_by(config: &PrimaryBackupConfig) -> Option<&'static str> {
+        config.lossy_setting()
+    }
+
     fn new(config: &PrimaryBackupConfig, layout: &ClusterLayout) -> Self {
         let executed = vec![0; layout.len() as usize];
         Self {

@@ -51,7 +51,11 @@ impl<const PROMISED: bool> Property<Ring> for CountersExact<PROMISED> {
     const OPTIONAL: bool = !PROMISED;
 
     fn applies(config: &RingConfig) -> bool {
-        PROMISED == (config.overlap() > 0 && config.params.counters == Counters::Merged)
+        PROMISED == Self::turned_off_by(config).is_none()
+    }
+
+    fn turned_off_by(config: &RingConfig) -> Option<&'static str> {
+        config.setting_without_overlap().or((config.params.counters != Counters::Merged).then_some("counters"))
     }
 
     fn new(config: &RingConfig, _layout: &ClusterLayout) -> Self {

@@ -10,6 +10,7 @@ use super::lost_disks::LostDisks;
 use crate::kv::{Key, Value};
 use crate::ring::tombstones::is_tombstone;
 use crate::ring::{Answer, Op, Reply, Ring, RingConfig, Versions};
+use crate::settings::first_that_holds;
 use seedstorm_base::ids::ClientId;
 use seedstorm_base::time::Span;
 use seedstorm_history::operations::{Answer as Ended, History, Operation};
@@ -132,10 +133,14 @@ impl<const PROMISED: bool> Property<Ring> for FreshReads<PROMISED> {
     const OPTIONAL: bool = !PROMISED;
 
     fn applies(config: &RingConfig) -> bool {
-        PROMISED
-            == (config.overlap() > 0
-                && config.params.versions == Versions::Vectors
-                && config.params.tombstones.are_forever())
+        PROMISED == Self::turned_off_by(config).is_none()
+    }
+
+    fn turned_off_by(config: &RingConfig) -> Option<&'static str> {
+        config.setting_without_overlap().or(first_that_holds(&[
+            (config.params.versions != Versions::Vectors, "versions"),
+            (!config.params.tombstones.are_forever(), "tombstones"),
+        ]))
     }
 
     fn new(config: &RingConfig, _layout: &ClusterLayout) -> Self {

@@ -19,8 +19,8 @@ impl Property<Rumor> for AllTold {
     const NAME: &'static str = "all_told";
     const ABOUT: &'static str = "with anti-entropy, every node receives the update and stores it";
 
-    fn applies(config: &RumorConfig) -> bool {
-        config.params.anti_entropy.is_some()
+    fn turned_off_by(config: &RumorConfig) -> Option<&'static str> {
+        config.params.anti_entropy.is_none().then_some("anti_entropy")
     }
 
     fn new(_config: &RumorConfig, layout: &ClusterLayout) -> Self {

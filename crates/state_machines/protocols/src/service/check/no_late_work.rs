@@ -14,8 +14,8 @@ impl Property<Service> for NoLateWork {
     const ABOUT: &'static str = "servers do no work for callers that have already timed out";
     const NEEDS_FACT: &'static str = "tried";
 
-    fn applies(config: &ServiceConfig) -> bool {
-        config.params.deadlines
+    fn turned_off_by(config: &ServiceConfig) -> Option<&'static str> {
+        (!config.params.deadlines).then_some("deadlines")
     }
 
     fn new(_: &ServiceConfig, _: &ClusterLayout) -> Self {

@@ -19,7 +19,11 @@ impl Property<Heartbeat> for SuspicionBeforeDeath {
     const NEEDS_FACT: &'static str = "declared";
 
     fn applies(config: &HeartbeatConfig) -> bool {
-        config.swim().is_some_and(|swim| swim.suspicion)
+        config.swim().is_some()
+    }
+
+    fn turned_off_by(config: &HeartbeatConfig) -> Option<&'static str> {
+        (!config.swim()?.suspicion).then_some("detector.swim.suspicion")
     }
 
     fn new(_config: &HeartbeatConfig, layout: &ClusterLayout) -> Self {

@@ -114,7 +114,7 @@ fn suspicion_before_death_needs_a_matching_suspicion() {
     harness.boots(0);
     harness.breaks(0, &Fact::Declared(update(1, Dead, 2)), kind);
     let off = SwimParams { suspicion: false, ..SwimParams::default() };
-    assert!(!SuspicionBeforeDeath::applies(&config(off, &ClusterLayout::single("member", 4))));
+    assert!(SuspicionBeforeDeath::turned_off_by(&config(off, &ClusterLayout::single("member", 4))).is_some());
 }
 
 #[test]
@@ -156,7 +156,7 @@ fn time_bounded_completeness_rejects_late_probes() {
     harness.boots(2);
     harness.holds(2, &probed(3));
     let random = SwimParams { probing: Probing::Random, ..SwimParams::default() };
-    assert!(!TimeBoundedCompleteness::applies(&config(random, &ClusterLayout::single("member", 4))));
+    assert!(TimeBoundedCompleteness::turned_off_by(&config(random, &ClusterLayout::single("member", 4))).is_some());
 }
 
 #[test]

@@ -75,7 +75,11 @@ impl Property<Heartbeat> for TimeBoundedCompleteness {
     const NEEDS_FACT: &'static str = "probed";
 
     fn applies(config: &HeartbeatConfig) -> bool {
-        config.swim().is_some_and(|swim| swim.probing == Probing::RoundRobin)
+        config.swim().is_some()
+    }
+
+    fn turned_off_by(config: &HeartbeatConfig) -> Option<&'static str> {
+        (config.swim()?.probing != Probing::RoundRobin).then_some("detector.swim.probing")
     }
 
     fn new(_config: &HeartbeatConfig, layout: &ClusterLayout) -> Self {

@@ -6,11 +6,13 @@ use seedstorm_campaign::campaign::store_test::StoreTest;
 use seedstorm_campaign::campaign::{CampaignVerdict, Finding, ScenarioResults};
 use seedstorm_model::fault::FaultKind;
 
+use crate::report::campaign::report::Limit;
+
 const SMALL_LOG: &str = "a run makes only a few hundred writes, so start the store with a small limit for its log, \
     such as 20 entries, to test its snapshots and the compaction of its log";
 
-/// The limits of a pass, each with its label.
-pub(super) fn limits(scenario: &ScenarioResults) -> Vec<(&'static str, String)> {
+/// The limits of a pass.
+pub(super) fn limits(scenario: &ScenarioResults) -> Vec<Limit> {
     let Some(store) = scenario.store.as_ref().filter(|_| scenario.verdict() == CampaignVerdict::Holds) else {
         return Vec::new();
     };
@@ -26,17 +28,18 @@ pub(super) fn limits(scenario: &ScenarioResults) -> Vec<(&'static str, String)> 
         (!unasked.is_empty(), &requests),
         (lacks(&[FaultKind::Partition]), "partitions"),
         (lacks(&[FaultKind::Pause]), "pauses"),
-        (lacks(&[FaultKind::Kill, FaultKind::Crash, FaultKind::Power]), "restarts"),
+        (lacks(&[FaultKind::Kill, FaultKind::Terminate, FaultKind::Crash, FaultKind::Power]), "restarts"),
         (lacks(&[FaultKind::Crash, FaultKind::Power]), "power failures"),
         (store.has_mixtures && runs < MIXTURES, &mixtures),
-        (true, "membership changes"),
-        (true, "damaged or full disks"),
-        (true, "wrong clocks"),
+        (lacks(&[FaultKind::Start, FaultKind::Retire]), "membership changes"),
+        (lacks(&[FaultKind::Damage]), "damaged disks"),
+        (lacks(&[FaultKind::DiskFull]), "full disks"),
+        (lacks(&[FaultKind::Drift, FaultKind::Jump]), "wrong clocks"),
         (*checks_reads && !has_cas, "compare-and-set (--cas)"),
         (true, "other requests of the store"),
     ];
     let untried: Vec<&str> = untried.into_iter().filter_map(|(is_untried, what)| is_untried.then_some(what)).collect();
-    vec![("not tried", untried.join(", ")), ("advice", SMALL_LOG.to_owned())]
+    vec![Limit::note("not tried", untried.join(", ")), Limit::note("advice", SMALL_LOG)]
 }
 
 /// How to look for other bugs, if the store may not promise what this finding violates.

@@ -1,68 +1,34 @@
-//! The report of a small model whose runs were explored.
+//! What a report says about a small model whose runs were explored.
 
-use super::entries;
-use super::entry::Kind;
-use super::findings::{add_evidence, add_remarks, add_rows};
-use super::text::scenario_title;
-use crate::report::TextFormat;
-use crate::report::run::explanation;
-use crate::report::terminal::{Table, TextReport, TextStyle, bytes, clipped, count, plural};
-use seedstorm_campaign::campaign::{CampaignVerdict, Explored, Finding, ScenarioResults};
-use seedstorm_explore::{Limit, Search, Stage, StoryStep};
+use crate::report::campaign::report;
+use crate::report::terminal::{bytes, count, plural};
+use seedstorm_campaign::campaign::{Explored, Finding, ScenarioResults};
+use seedstorm_explore::{Limit, Search, Stage};
 use seedstorm_kernel::sim::FailureKind;
 
-/// Formats what exploring has shown: the story of a violation, what was not seen, and the verdict.
-pub(super) fn details(scenario: &ScenarioResults, explored: &Explored, format: TextFormat) -> String {
-    let mut out = TextReport::new(format);
-    out.heading(&scenario_title(scenario));
-    if let Some(entry) = finding(scenario).map(|finding| entries::of_finding(finding, scenario)) {
-        entry.explanation.inspect(|story| explanation::add_text(&mut out, story));
-        add_steps(&mut out, entry.steps);
-        out.row_in(TextStyle::Bad, "violation", &entry.summary);
-        add_evidence(&mut out, &entry, usize::MAX, 400);
-        add_rows(&mut out, entry.replay.iter().chain(&entry.rows));
-    } else {
-        add_steps(&mut out, &explored.story);
-        explored.unconfirmed.iter().for_each(|what| out.row_in(TextStyle::Warning, "in the model", what));
-        explored
-            .not_exhausted
-            .iter()
-            .for_each(|gap| out.row_in(TextStyle::Warning, "note", &format!("not fully explored: {gap}")));
-        add_remarks(&mut out, &entries::of_scenario(scenario), &[Kind::Vacuous]);
-        if !explored.never_evaluated.is_empty() {
-            out.row_in(TextStyle::Aside, "note", &format!("never evaluated: {}", explored.never_evaluated.join(", ")));
-        }
-        out.row("checked", if explored.liveness { "safety and liveness" } else { "safety, not liveness" });
+/// What exploring has left out, if it has found no violation.
+pub(super) fn limits(scenario: &ScenarioResults) -> Vec<report::Limit> {
+    let (Some(explored), None) = (&scenario.explored, finding(scenario)) else { return Vec::new() };
+    let mut all = Vec::from_iter(explored.unconfirmed.iter().map(|what| report::Limit::warning("in the model", what)));
+    for gap in &explored.not_exhausted {
+        all.push(report::Limit::warning("note", format!("not fully explored: {gap}")));
     }
-    out.raw("");
-    let style = match scenario.verdict() {
-        CampaignVerdict::Holds => TextStyle::Good,
-        CampaignVerdict::Vacuous | CampaignVerdict::Endless => TextStyle::Warning,
-        _ => TextStyle::Bad,
-    };
-    out.line(style, &verdict(scenario, explored));
-    out.into_text()
+    if !explored.never_evaluated.is_empty() {
+        all.push(report::Limit::note("note", format!("never evaluated: {}", explored.never_evaluated.join(", "))));
+    }
+    all.push(report::Limit::note(
+        "checked",
+        if explored.liveness { "safety and liveness" } else { "safety, not liveness" },
+    ));
+    all
 }
 
 fn finding(scenario: &ScenarioResults) -> Option<&Finding> {
     scenario.tally.findings.first().or(scenario.tally.expected.as_ref())
 }
 
-fn add_steps(out: &mut TextReport, steps: &[StoryStep]) {
-    let mut table = Table::new(&["step", "<"]);
-    for (n, step) in (1..).zip(steps) {
-        table.row(TextStyle::Plain, vec![count(n), clipped(&step.what, 300)]);
-        step.then.iter().for_each(|then| table.row(TextStyle::Aside, vec![String::new(), clipped(then, 300)]));
-    }
-    if !table.is_empty() {
-        out.indented(&table);
-        out.raw("");
-    }
-}
-
 /// What exploring proves, in one line.
-#[must_use]
-pub fn verdict(scenario: &ScenarioResults, explored: &Explored) -> String {
+pub(crate) fn verdict(scenario: &ScenarioResults, explored: &Explored) -> String {
     let states = plural(explored.states, "state");
     let steps = plural(explored.story.len() as u64, "step");
     if let Some(finding) = finding(scenario) {
@@ -104,8 +70,7 @@ pub fn verdict(scenario: &ScenarioResults, explored: &Explored) -> String {
 }
 
 /// How far a search is: its states, depth, speed and memory.
-#[must_use]
-pub fn stage(stage: &Stage) -> String {
+pub(crate) fn stage(stage: &Stage) -> String {
     let (name, what) = match stage.search {
         Search::Breadth => ("breadth first", plural(stage.states, "state")),
         Search::Depth => ("depth first", plural(stage.states, "state")),

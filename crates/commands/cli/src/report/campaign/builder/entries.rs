@@ -13,11 +13,10 @@ use seedstorm_model::failure::REASON;
 use seedstorm_oracle::label::Label;
 use seedstorm_oracle::results::Gap;
 
-use super::caveats::warning_text;
-use super::entry::{Content, Entry, Kind, Section, Subject};
 use super::failed_tests::{self, Failing};
-use super::text::{has_answers, how_often, proven};
-use super::{calls, store};
+use super::statistics::how_often;
+use super::{calls, explored, has_answers, store};
+use crate::report::campaign::entry::{Content, Entry, Kind, Section, Subject};
 use crate::report::run::message;
 use crate::report::run::verdict::{subtitle, with_names};
 use crate::report::terminal::{clipped, count, plural, without_colours};
@@ -46,26 +45,25 @@ pub(super) fn of_scenario(scenario: &ScenarioResults) -> Vec<Entry<'_>> {
     if let Some(model) = &scenario.explored {
         all.extend(model.vacuous.iter().map(|why| Entry::remark(Kind::Vacuous, why)));
         let is_cut_short = tally.findings.is_empty() && scenario.verdict() == CampaignVerdict::Endless;
-        all.extend(is_cut_short.then(|| Entry::remark(Kind::Unknown, proven(scenario))));
+        all.extend(is_cut_short.then(|| Entry::remark(Kind::Unknown, explored::verdict(scenario, model))));
+        all.extend(tally.expected.iter().map(|it| Entry { kind: Kind::Expected, ..of_finding(it, scenario) }));
     }
     for finding in tally.suite.iter().flat_map(|suite| &suite.injected) {
         let summary = format!("met an injected error: {}", finding.first.evidence.get(REASON).unwrap_or_default());
         all.push(Entry { kind: Kind::Warning, section: Some(INJECTED), summary, ..of_finding(finding, scenario) });
     }
-    all.extend(super::restarts::entries(scenario));
     let obstacles = failed_tests::obstacles(scenario);
     all.extend(obstacles.map(|text| Entry { section: Some(OBSTACLES), ..Entry::remark(Kind::Obstacle, text) }));
     all.extend(calls::warnings(scenario).iter().map(|group| of_similar_warnings(group, scenario)));
     let mut add = |kind, texts: Vec<String>| all.extend(texts.iter().map(|text| Entry::remark(kind, text)));
-    add(Kind::Caveat, tally.warnings.iter().map(|it| warning_text(it, scenario)).collect());
     add(Kind::Note, failed_tests::skip_notes(scenario));
-    add(Kind::Note, store::limits(scenario).iter().map(|(label, text)| format!("{label}: {text}")).collect());
     add(Kind::Outdated, scenario.outdated_entries());
     // Without any service, there would be no call to break even if the tests reached the application over the network.
     let helps = |gap: &&Gap| **gap != Gap::InProcess || scenario.node_names.len() != 1;
     let gaps = scenario.calls.iter().flat_map(|calls| &calls.gaps).filter(helps);
     add(Kind::Note, gaps.map(ToString::to_string).collect());
-    add(Kind::Coverage, calls::coverage(scenario).into_iter().chain(calls::incomplete_text(scenario)).collect());
+    add(Kind::Coverage, calls::coverage(scenario));
+    add(Kind::Incomplete, Vec::from_iter(calls::incomplete_text(scenario)));
     add(Kind::TooFew, scenario.too_few.iter().map(ToString::to_string).collect());
     add(Kind::Accepted, calls::accepted(scenario).into_iter().map(str::to_owned).collect());
     all
@@ -106,7 +104,7 @@ fn of_failed_runs(scenario: &ScenarioResults) -> Vec<Entry<'_>> {
 }
 
 /// The entry of the runs that have failed in one way. Its details are about the shortest of them.
-pub(super) fn of_finding<'a>(finding: &'a Finding, scenario: &'a ScenarioResults) -> Entry<'a> {
+fn of_finding<'a>(finding: &'a Finding, scenario: &'a ScenarioResults) -> Entry<'a> {
     let Finding { first, cheapest, kept, .. } = finding;
     let mut entry = Entry {
         kind: Kind::Failure(finding.shape.fault),
@@ -146,10 +144,12 @@ pub(super) fn of_finding<'a>(finding: &'a Finding, scenario: &'a ScenarioResults
 }
 
 /// Adds the files of a failed run, and what explaining and shrinking it have shown.
-pub(super) fn add_artifacts(entry: &mut Entry<'_>, kept: &Artifacts) {
+pub(in crate::report::campaign) fn add_artifacts(entry: &mut Entry<'_>, kept: &Artifacts) {
     entry.add_files(kept);
     entry.answer.effects.extend(kept.tight_timeout.iter().map(|it| ("likely cause".to_owned(), it.to_string())));
-    kept.why.iter().for_each(|why| entry.add_text("why", why));
+    // Shrinking moves and removes faults, so its reason does not describe the run of the reproducer.
+    let place = if kept.shrunk.is_some() { "in the shrunk run, " } else { "" };
+    kept.why.iter().for_each(|why| entry.add_text("why", format!("{place}{why}")));
     kept.file_systems.iter().for_each(|text| entry.add_text("disk", text));
     if !kept.last_faults.is_empty() && kept.why.is_none() {
         let faults = kept.last_faults.join(", ");

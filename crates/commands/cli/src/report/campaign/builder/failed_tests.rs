@@ -9,7 +9,7 @@ use seedstorm_model::failure::FailureCause;
 use seedstorm_model::orchestrator::Untested::AllSkipped;
 use seedstorm_model::orchestrator::{Assertion, AssertionKind};
 
-use super::entry::Section;
+use crate::report::campaign::entry::Section;
 use crate::report::terminal::{clipped, count, plural};
 
 /// How many reasons for skipped tests a report gives, and how many characters of each.

@@ -1,0 +1,105 @@
+//! Derives the report from the results of a campaign. No other module reads them for that.
+
+pub(crate) mod calls;
+mod checks;
+pub(super) mod entries;
+pub(crate) mod explored;
+mod failed_tests;
+mod limits;
+mod restarts;
+mod routes;
+mod statistics;
+mod store;
+mod verdict;
+
+use std::slice::from_ref;
+
+use seedstorm_application::spec::PROTOCOL;
+use seedstorm_campaign::campaign::{CorpusCase, Results, ScenarioResults};
+
+use super::entry::Entry;
+use super::report::{Report, ScenarioReport, System};
+
+impl<'a> Report<'a> {
+    pub(crate) fn of(results: &'a Results) -> Self {
+        let (scenarios, limits) = match &results.scenarios[..] {
+            [only] => (vec![ScenarioReport::of(only)], Vec::new()),
+            all => (all.iter().map(ScenarioReport::among_others).collect(), limits::of_several(all)),
+        };
+        let is_alone = scenarios.len() == 1 && results.unusable.is_empty() && results.corpus.is_empty();
+        // The story of a single state machine has just named its files.
+        let are_files_named =
+            is_alone && !has_answers(&results.scenarios[0]) && results.scenarios[0].explored.is_none();
+        Self {
+            verdict: verdict::of_campaign(results),
+            repeats_scenario: is_alone && !results.interrupted && results.skipped.is_empty(),
+            limits,
+            scenarios,
+            corpus: corpus(&results.corpus),
+            files: entries::of_files(results),
+            saved_in: if are_files_named { None } else { directory_of_findings(&results.scenarios) },
+        }
+    }
+}
+
+impl<'a> ScenarioReport<'a> {
+    /// The report of a scenario that has run alone.
+    pub(crate) fn of(scenario: &'a ScenarioResults) -> Self {
+        let mut report = Self::among_others(scenario);
+        report.limits.splice(0..0, limits::of_coverage(from_ref(scenario)));
+        report
+    }
+
+    /// Its report without the limits that other scenarios may make up for.
+    fn among_others(scenario: &'a ScenarioResults) -> Self {
+        let system = match &scenario.explored {
+            Some(model) => System::Model(&model.story),
+            None if scenario.tally.suite.is_some() => {
+                System::Suite(scenario.tally.commands().collect::<Vec<_>>().join("; "))
+            }
+            None if has_answers(scenario) => System::Programs,
+            None => System::StateMachines,
+        };
+        Self {
+            file: &scenario.file,
+            protocol: &scenario.protocol,
+            name: scenario.bug.as_ref().map_or(scenario.file.clone(), |bug| format!("{} + {bug}", scenario.file)),
+            title: title(scenario),
+            system,
+            verdict: verdict::of_scenario(scenario),
+            limits: limits::of_scenario(scenario),
+            entries: entries::of_scenario(scenario),
+            checks: checks::of_scenario(scenario),
+            overview: statistics::overview(scenario),
+            statistics: statistics::lines(scenario),
+            repeated: statistics::repeated(&scenario.recheck),
+            tables: statistics::tables(scenario),
+        }
+    }
+}
+
+/// An entry for each case of the corpus, which a gate prints before its scenarios run.
+pub(crate) fn corpus(cases: &[CorpusCase]) -> Vec<Entry<'_>> {
+    cases.iter().map(entries::of_corpus_case).collect()
+}
+
+fn title(scenario: &ScenarioResults) -> String {
+    let bug = scenario.bug.as_ref().map_or_else(String::new, |bug| format!(", with injected bug {bug}"));
+    let set = if scenario.set.is_empty() { String::new() } else { format!(", with {}", scenario.set.join(" ")) };
+    format!("{} ({}{bug}{set})", scenario.file, scenario.protocol)
+}
+
+/// Whether these are the findings of programs or services, each of which begins with its answer.
+fn has_answers(scenario: &ScenarioResults) -> bool {
+    scenario.tally.findings.iter().any(|finding| scenario.protocol == PROTOCOL || finding.answer().is_some())
+}
+
+/// The entry of a broken call names its files in full.
+fn directory_of_findings(scenarios: &[ScenarioResults]) -> Option<&str> {
+    if scenarios.iter().any(calls::has_attempts) {
+        return None;
+    }
+    let findings = scenarios.iter().flat_map(|scenario| &scenario.tally.findings);
+    let saved = findings.filter_map(|finding| finding.kept.as_ref()?.reproducer.rsplit_once('/'));
+    saved.min().map(|(directory, _)| directory)
+}

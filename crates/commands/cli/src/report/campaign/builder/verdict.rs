@@ -1,0 +1,243 @@
+//! The verdict on a scenario and on a campaign: what the results prove, and with what confidence.
+
+use std::slice::from_ref;
+
+use seedstorm_application::large_suite::Extent;
+use seedstorm_application::spec::PROTOCOL;
+use seedstorm_campaign::campaign::stats::interval;
+use seedstorm_campaign::campaign::{CampaignVerdict, Results, ScenarioResults};
+
+use super::statistics::{branch_count, per_cent};
+use super::{calls, explored, failed_tests, limits};
+use crate::report::campaign::report::Verdict;
+use crate::report::ledger::longest_fault;
+use crate::report::terminal::{TextStyle, count, plural};
+
+fn style_and_word(rank: CampaignVerdict) -> (TextStyle, &'static str) {
+    match rank {
+        CampaignVerdict::Panicked => (TextStyle::Bad, "PANICS"),
+        CampaignVerdict::UnusableFile => (TextStyle::Bad, "UNUSABLE"),
+        CampaignVerdict::Differed => (TextStyle::Bad, "NOT DETERMINISTIC"),
+        CampaignVerdict::Safety => (TextStyle::Bad, "FAILS (safety)"),
+        CampaignVerdict::Liveness => (TextStyle::Bad, "FAILS (liveness)"),
+        CampaignVerdict::Vacuous => (TextStyle::Warning, "VACUOUS"),
+        CampaignVerdict::Endless => (TextStyle::Warning, "UNKNOWN"),
+        CampaignVerdict::Incomplete => (TextStyle::Warning, "INCOMPLETE"),
+        CampaignVerdict::Holds => (TextStyle::Good, "holds"),
+    }
+}
+
+/// The verdict on these scenarios that makes this statement, and ends with their caveats.
+fn with_caveats(rank: CampaignVerdict, statement: &str, scenarios: &[ScenarioResults]) -> Verdict {
+    let (style, word) = style_and_word(rank);
+    let mut caveats = limits::caveats(scenarios);
+    if rank == CampaignVerdict::Holds {
+        caveats += &limits::caveats_of_pass(scenarios);
+    }
+    let style = if style == TextStyle::Good && !caveats.is_empty() { TextStyle::Warning } else { style };
+    Verdict { rank, style, word, line: format!("{statement}{caveats}"), caveats }
+}
+
+pub(super) fn of_scenario(scenario: &ScenarioResults) -> Verdict {
+    let (rank, tally) = (scenario.verdict(), &scenario.tally);
+    let has_no_run = tally.runs == 0 && tally.suite.is_none() && scenario.explored.is_none();
+    if has_no_run && matches!(rank, CampaignVerdict::Holds | CampaignVerdict::Vacuous) {
+        let verdict = with_caveats(rank, &format!("NO RESULT: {}", confidence_text(0, 0)), &[]);
+        return Verdict { style: TextStyle::Warning, ..verdict };
+    }
+    let verdict = with_caveats(rank, &statement(scenario), from_ref(scenario));
+    if rank == CampaignVerdict::Holds && tally.expected.is_some() {
+        Verdict { word: "expected", ..verdict }
+    } else {
+        verdict
+    }
+}
+
+fn statement(scenario: &ScenarioResults) -> String {
+    if let Some(model) = &scenario.explored {
+        return explored::verdict(scenario, model);
+    }
+    let (rank, tally) = (scenario.verdict(), &scenario.tally);
+    let (word, others, operations) =
+        (style_and_word(rank).1, calls::other_findings(scenario), succeeded(from_ref(scenario)));
+    let so_far = match tally.runs {
+        0 => format!("no {}violation so far", new(scenario)),
+        runs => format!("no {}failure in {}", new(scenario), plural(runs, "seed")),
+    };
+    match (rank, &tally.expected) {
+        (CampaignVerdict::Incomplete, _) => {
+            let rest = calls::incomplete_text(scenario).unwrap_or_else(|| "not all calls were tried".to_owned());
+            format!("{word}: {so_far}, but {rest}{others}")
+        }
+        (CampaignVerdict::Vacuous, _) => {
+            let first = scenario.missing.first().map(|gap| gap.words().what).into_iter();
+            let more = (scenario.missing.len() > 1).then(|| format!("and {} more", scenario.missing.len() - 1));
+            format!("{word}: {so_far}, but {}{operations}", first.chain(more).collect::<Vec<_>>().join(", "))
+        }
+        (CampaignVerdict::Holds, Some(expected)) => {
+            let often = format!("{} of {}", count(expected.count), plural(tally.runs, "seed"));
+            format!("VIOLATED AS EXPECTED: {} in {often}, and no other failure", expected.shape.property)
+        }
+        (CampaignVerdict::Holds, None) => {
+            let longest = if tally.suite.is_none() { longest_fault(tally.longest_fault) } else { String::new() };
+            let skips = failed_tests::skip_summary(scenario);
+            format!("HOLDS: {}{longest}{others}{skips}{operations}", what_has_held(scenario))
+        }
+        (CampaignVerdict::Safety, _) if tally.suite.is_some() => {
+            format!("FAILS: {}{others}{operations}", suite_failures(scenario))
+        }
+        _ => format!("{word}: {}{others}{operations}", failures(scenario)),
+    }
+}
+
+/// If findings are accepted, a verdict is only about the others.
+fn new(scenario: &ScenarioResults) -> &'static str {
+    if calls::accepted(scenario).is_empty() { "" } else { "new " }
+}
+
+fn what_has_held(scenario: &ScenarioResults) -> String {
+    let (tally, new) = (&scenario.tally, new(scenario));
+    let seeds = plural(tally.runs, "seed");
+    if tally.suite.as_ref().is_some_and(|suite| !suite.injected.is_empty()) {
+        format!("no wrong result in {seeds}, but injected errors have reached the tests")
+    } else if calls::has_attempts(scenario) {
+        format!("no {new}failure in {seeds}, and no {new}violation with a broken call")
+    } else if !new.is_empty() || scenario.extent == Some(Extent::Aimed) {
+        // Such seeds say nothing about the failure rate of the whole suite.
+        format!("no {new}failure in {seeds}")
+    } else {
+        confidence_text(tally.failures(), tally.runs)
+    }
+}
+
+/// What the findings of a suite are, in the words of its verdict.
+fn suite_failures(scenario: &ScenarioResults) -> String {
+    let violations = calls::violations(scenario).len() as u64;
+    let of_calls = format!("{} with a broken call", plural(violations, "violation"));
+    match violations {
+        0 => failed_tests::summary(&scenario.tally),
+        _ if scenario.tally.findings.is_empty() => of_calls,
+        _ => format!("{of_calls}; {}", failed_tests::summary(&scenario.tally)),
+    }
+}
+
+fn failures(scenario: &ScenarioResults) -> String {
+    if !calls::violations(scenario).is_empty() {
+        return suite_failures(scenario);
+    }
+    let of_seeds = confidence_text(scenario.tally.failures(), scenario.tally.runs);
+    match scenario.tally.failed_branches() {
+        0 => of_seeds,
+        failed => format!("{} in the guided search; {of_seeds}", plural(failed, "failure")),
+    }
+}
+
+/// Says how many operations of a program's clients have succeeded, because a pass with few shows little. It is empty
+/// if these scenarios have no such clients.
+fn succeeded(scenarios: &[ScenarioResults]) -> String {
+    let of_programs = scenarios.iter().filter(|scenario| scenario.protocol == PROTOCOL);
+    let (mut ok, mut all) = (0, 0);
+    for counts in of_programs.flat_map(|scenario| scenario.tally.by_operation.values()) {
+        ok += counts.ok;
+        all += counts.ok + counts.fail + counts.info;
+    }
+    if all == 0 { String::new() } else { format!("; {} of {} succeeded", count(ok), plural(all, "operation")) }
+}
+
+/// States the confidence interval of the failure rate in one sentence.
+fn confidence_text(failures: u64, runs: u64) -> String {
+    let [low, high] = interval(failures, runs);
+    match (failures, runs) {
+        (_, 0) => "no seed was run".to_owned(),
+        (0, 1) => "no failure in 1 seed".to_owned(),
+        (0, _) => format!(
+            "no failure in {}, which means a failure rate below {} at 95% confidence",
+            plural(runs, "seed"),
+            per_cent(high)
+        ),
+        _ => format!(
+            "{} in {}, which means a failure rate from {} to {} at 95% confidence",
+            plural(failures, "failure"),
+            plural(runs, "seed"),
+            per_cent(low),
+            per_cent(high)
+        ),
+    }
+}
+
+pub(super) fn of_campaign(results: &Results) -> Verdict {
+    let rank = results.verdict();
+    let is_stopped = results.interrupted && matches!(rank, CampaignVerdict::Incomplete | CampaignVerdict::Holds);
+    let word = match rank {
+        _ if is_stopped => "INTERRUPTED",
+        CampaignVerdict::Holds => "HOLDS",
+        _ => style_and_word(rank).1,
+    };
+    let statement = format!("{word}: {}{}", totals(results), succeeded(&results.scenarios));
+    let verdict = with_caveats(rank, &statement, &results.scenarios);
+    if is_stopped { Verdict { style: TextStyle::Warning, ..verdict } } else { verdict }
+}
+
+/// What a campaign has run and found, and which files it has not run.
+fn totals(results: &Results) -> String {
+    let sum = |of: fn(&ScenarioResults) -> u64| results.scenarios.iter().map(of).sum::<u64>();
+    let failures = sum(|scenario| scenario.tally.failures() + scenario.tally.failed_branches());
+    let failing = results.corpus.iter().filter(|case| case.is_bad()).count() as u64;
+    let mut parts =
+        vec![plural(results.scenarios.len() as u64, "scenario"), plural(sum(|scenario| scenario.tally.runs), "run")];
+    if results.scenarios.is_empty() && !results.corpus.is_empty() {
+        parts.clear();
+    }
+    let states = sum(|scenario| scenario.explored.as_ref().map_or(0, |model| model.states));
+    let branches = sum(|scenario| scenario.guided.as_ref().map_or(0, |guided| guided.branches));
+    parts.extend((branches > 0).then(|| branch_count(branches)));
+    parts.extend((states > 0).then(|| plural(states, "state")));
+    if failures > 0 {
+        parts.push(plural(failures, "failure"));
+        parts.push(plural(sum(|scenario| scenario.tally.findings.len() as u64), "finding"));
+    }
+    let points = sum(|scenario| scenario.calls.as_ref().map_or(0, |calls| calls.points.len() as u64));
+    if points > 0 {
+        let violations = plural(sum(|scenario| calls::violations(scenario).len() as u64), "violation");
+        parts.push(format!("{}, {violations}", plural(points, "point")));
+    }
+    if !results.corpus.is_empty() {
+        parts.push(format!("{} of {} failed", count(failing), plural(results.corpus.len() as u64, "corpus case")));
+        let stale = results.corpus.iter().filter(|case| case.is_stale()).count() as u64;
+        parts.extend((stale > 0).then(|| format!("{} stale", count(stale))));
+    }
+    let mut line = parts.join(", ");
+    if results.all_skipped {
+        line += "; every file was skipped or left out";
+    } else if results.verdict() == CampaignVerdict::Vacuous && failures == 0 {
+        line += "; no failures, but a required fault, event or check never happened";
+    }
+    if !results.skipped.is_empty() && !results.all_skipped {
+        line += &format!("; {} skipped", plural(results.skipped.len() as u64, "other scenario"));
+    }
+    if !results.unusable.is_empty() {
+        line += &format!("; {} could not be run", plural(results.unusable.len() as u64, "file"));
+    }
+    if results.interrupted {
+        line += "; interrupted";
+    }
+    line
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_confidence_interval_is_stated_in_a_sentence() {
+        assert_eq!(
+            confidence_text(0, 10_000),
+            "no failure in 10,000 seeds, which means a failure rate below 0.030% at 95% confidence"
+        );
+        assert_eq!(confidence_text(0, 1), "no failure in 1 seed");
+        assert_eq!(
+            confidence_text(10, 100),
+            "10 failures in 100 seeds, which means a failure rate from 4.9% to 18% at 95% confidence"
+        );
+    }
+}
