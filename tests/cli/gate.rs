@@ -7,6 +7,7 @@ mod doubts;
 mod effects;
 mod findings;
 mod input;
+mod limits;
 mod outputs;
 mod settings;
 mod stories;
