@@ -1,7 +1,7 @@
 //! A pass says what it has left out.
 
 use super::gate;
-use crate::lab::Sandbox;
+use crate::lab::{CALM, Sandbox};
 
 const QUICK: &str = "--no-shrink --no-reports --recheck-every 0";
 
@@ -22,9 +22,10 @@ fn a_pass_names_the_invariants_that_a_setting_turns_off_and_the_option_that_chec
         ("checkpoint/default", "params.method=uncoordinated", "consistent_cut"),
         ("rumor/default", "params.anti_entropy=null", "all_told"),
         ("service/default", "params.deadlines=false", "no_late_work"),
-        ("raft/calm", "settle=0s", "convergence"),
+        ("brief.json", "nodes=3", "convergence"),
     ];
     let lab = Sandbox::new();
+    lab.write("brief.json", &CALM.replace(r#""settle": "1s""#, r#""settle": "0s""#));
     for (scenario, setting, property) in cases {
         let command = format!("{scenario} --set {setting} --set faults={{}} --set sometimes=[] --seeds 1 {QUICK}");
         let said = gate(&lab, &command);

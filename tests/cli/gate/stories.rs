@@ -33,5 +33,8 @@ fn a_timeout_that_is_too_short_is_named_in_the_verdict() {
 fn a_shrunk_scenario_with_fewer_nodes_adds_no_names_to_the_finding() {
     let options = ["--bug", "abort-while-prepared", "--from", "29", "--seeds", "1", "--verbose"];
     let report = Sandbox::new().run(&[&["gate", "two_phase"], &options[..]].concat()).unwrapped();
-    assert!(report.contains("why 1 fault (partition) and 1 message fault (a delayed vote) are needed"), "{report}");
+    assert!(
+        report.contains("why in the shrunk run, 1 fault (partition) and 1 message fault (a delayed vote) are needed"),
+        "{report}"
+    );
 }

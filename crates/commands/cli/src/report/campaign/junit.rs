@@ -12,19 +12,21 @@ use seedstorm_kernel::sim::FailureKind;
 /// # Errors
 /// The report cannot be written as XML.
 pub(crate) fn xml(report: &Report<'_>) -> Result<String, String> {
-    let mut xml = quick_junit::Report::new("seedstorm");
-    xml.add_test_suites(report.scenarios.iter().map(scenario_suite));
+    let mut suites: Vec<TestSuite> = report.scenarios.iter().map(scenario_suite).collect();
     for (name, entries) in [("corpus", &report.corpus), ("files", &report.files)] {
         if !entries.is_empty() {
-            xml.add_test_suite(suite(name, entries.iter().map(file_case)));
+            suites.push(suite(name, entries.iter().map(file_case)));
         }
     }
-    if !report.repeats_scenario {
-        // The cases of the other suites have the failures.
-        let mut summary = TestCase::new("summary", TestCaseStatus::success());
-        summary.set_system_out(output(&report.verdict.line, &report.limits, &[]));
-        xml.add_test_suite(suite("campaign", [summary]));
+    if suites.is_empty() {
+        suites.push(TestSuite::new("campaign"));
     }
+    // The format has no place for the output of a whole report.
+    if !report.repeats_scenario {
+        suites[0].set_system_out(output(&report.verdict.line, &report.limits, &[]));
+    }
+    let mut xml = quick_junit::Report::new("seedstorm");
+    xml.add_test_suites(suites);
     xml.to_string().map_err(|error| error.to_string())
 }
 
