@@ -2,6 +2,7 @@
 
 mod account;
 mod cluster;
+mod commands;
 mod diagram;
 mod driver;
 mod history;

@@ -37,7 +37,7 @@ fn the_html_report_and_the_json_document_have_the_explanation() {
     let document = lab.run(&[&RUN[..], &["--json", "--report", "run.html"]].concat()).json();
     assert_eq!(document["explanation"]["sentences"][0]["text"], FIRST_SENTENCE);
     assert_eq!(document["story"].as_array().unwrap().len(), 39);
-    assert_in_order(&lab.read("run.html"), &["<h1", FIRST_SENTENCE, "<td>leader", "<dl id=\"evidence\">"]);
+    assert_in_order(&lab.read("run.html"), &["<h1", FIRST_SENTENCE, "\"role\">leader", "<dl id=\"evidence\">"]);
 }
 
 #[test]

@@ -6,6 +6,7 @@
 //! own, most of them with a timeline instead of random faults.
 
 mod checkpoint;
+mod claims;
 mod commitment;
 mod coordination;
 mod explanations;
@@ -167,7 +168,8 @@ impl Profile {
         problems
     }
 
-    /// Asserts that a bug violates this property under one seed of a small scenario, and that the correct code passes.
+    /// Asserts that a bug violates this property under one seed of a small scenario, that its story is true, and that
+    /// the correct code passes.
     fn assert_violates(&self, scenario: &str, bug: &str, seed: u64, property: &str) {
         let is_named = |known: &BugInfo| known.name == bug && known.breaks.contains(&property);
         assert!(self.runner().bugs().iter().any(is_named), "{bug} does not name {property}");
@@ -176,6 +178,7 @@ impl Profile {
             [property],
             "seed {seed}"
         );
+        claims::assert_true(self, scenario, bug, seed);
         let correct = self.check(scenario, None).from(seed).tally(1);
         assert!(correct.findings.is_empty(), "the correct code under seed {seed}: {:?}", correct.findings);
     }

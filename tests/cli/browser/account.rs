@@ -65,7 +65,14 @@ fn the_report_of_programs_opens_at_the_decisive_fault_and_its_log_can_be_searche
     assert!(matches!(&found[..], [row] if row.ends_with("POST /73 => 201 Created")), "{found:?}");
     browser.script("document.querySelector('.row').click()");
     assert_shows(&browser.text_of("detail"), &["HTTP on port 80, arrived after", "the response arrived after"]);
+    let click_time = || {
+        browser.script("document.querySelector('#told a').click()");
+        browser.text_of("detail")
+    };
     let address = browser.script("return location.hash");
+    let told = click_time();
+    browser.script("document.getElementById('to-violation').click()");
+    assert!(browser.text_of("detail") != told && click_time() == told, "{told}");
     browser.open(&lab.path("run.html"), address.as_str().unwrap());
     assert_shows(&browser.text_of("detail"), &["POST /73"]);
     assert_eq!(browser.console_errors(), [""; 0]);

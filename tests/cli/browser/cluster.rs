@@ -95,6 +95,42 @@ fn it_plays_from_step_to_step_and_ends_with_the_wrong_suspicion() {
 }
 
 #[test]
+fn a_node_that_restarts_at_once_is_shown_as_down_at_its_step() {
+    let Some(browser) = Browser::start() else { return };
+    let folder = TempDir::new().unwrap();
+    browser.open(&write_page(&folder, &["paxos", "--bug", "acceptor-amnesia", "--seed", "0"]), "");
+    assert!(browser.text_of("evidence").contains("no promise"));
+    let n1_at = |sentence: usize| {
+        browser.script(&format!("document.querySelectorAll('.explanation a')[{sentence}].click()"));
+        let n1 = &nodes(&browser)[1];
+        format!("{} {}", compact(&n1["condition"]), texts(&n1["promised"]))
+    };
+    assert_eq!([1, 2, 3].map(n1_at), ["up 1.n2", "down 2.n0", "up "]);
+    browser.script(
+        "new MutationObserver(() => { window.was_down ||= document.querySelector('#network .down') !== null; })
+            .observe(document.getElementById('network'), { childList: true })",
+    );
+    play(&browser);
+    assert_eq!(
+        (browser.script("return window.was_down"), &nodes(&browser)[1]["is_violating"]),
+        (json!(true), &json!(true))
+    );
+}
+
+#[test]
+fn suspecting_a_paused_node_is_no_false_belief() {
+    let Some(browser) = Browser::start() else { return };
+    let folder = TempDir::new().unwrap();
+    browser.open(&write_page(&folder, &["heartbeat/pauses", "--bug", "own-pause", "--seed", "3"]), "");
+    browser.script("document.querySelectorAll('.explanation a')[1].click()");
+    let shown = nodes(&browser);
+    assert_eq!(shown[4]["condition"], "paused");
+    for monitor in 0..4 {
+        assert_eq!(shown[monitor]["suspects"], json!([{ "text": "n4", "caption": "is paused", "class": "cell box" }]));
+    }
+}
+
+#[test]
 fn of_many_nodes_it_shows_those_of_the_violation_and_those_that_the_reader_adds() {
     let Some(browser) = Browser::start() else { return };
     let folder = TempDir::new().unwrap();
@@ -247,7 +283,8 @@ fn it_equals_the_replay_of_heartbeats() {
         let heard = state.split("LastHeard(").skip(1).map(|rest| between(rest, "", ",").parse::<u64>().unwrap());
         let peers = all.iter().filter(|peer| shown["name"] != format!("n{}", peer["node"]));
         let suspected = peers.zip(heard).filter(|&(_, heard)| heard & 1 == 1);
-        let cell = |(peer, _): (&Value, u64)| (format!("n{}", peer["node"]), !peer["memory"].is_null());
+        let cell =
+            |(peer, _): (&Value, u64)| (format!("n{}", peer["node"]), compact(&peer["condition"]).starts_with("up"));
         let cells = shown["suspects"].as_array().unwrap().iter();
         let cells: Vec<_> = cells.map(|cell| (compact(&cell["text"]), has_class(cell, "wrong"))).collect();
         assert_eq!(cells, suspected.map(cell).collect::<Vec<_>>());

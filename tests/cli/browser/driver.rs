@@ -173,6 +173,11 @@ impl Browser {
         self.post("/actions", &json!({ "actions": [{ "type": "pointer", "id": "mouse", "actions": actions }] }));
     }
 
+    /// Goes one step back in the browser's history.
+    pub(crate) fn back(&self) {
+        self.post("/back", &json!({}));
+    }
+
     /// Turns the mouse wheel on a point of an element.
     pub(crate) fn wheel(&self, id: &str, [x, y]: [f64; 2], by: i32) {
         let [left, top] = self.corner(id);

@@ -1,11 +1,13 @@
 //! The page of a run.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use tempfile::TempDir;
 
 use super::driver::{Browser, colours};
+use crate::lab::Sandbox;
 
 /// A run of five replicas with about 100,000 events.
 const LONG: &str = r#"{ "seedstorm": 1, "about": "a long one", "protocol": "raft", "nodes": 5,
@@ -52,6 +54,7 @@ fn it_opens_at_the_violation_and_explains_it() {
         "Events leading to the violation",
         "reports Elected { term: 13 }",
         "raft-leader_completeness-95.reproducer.json --until 1.818132017s --node n2",
+        "Injected bug length-only-check: ",
         "n2 at 1.818132017s: leader, epoch 13",
         "term: 13",
     ] {
@@ -185,6 +188,86 @@ fn events_can_be_filtered() {
     );
     assert_eq!(browser.script(outside), 0);
     assert_eq!(browser.console_errors(), [""; 0]);
+}
+
+#[test]
+fn a_narrow_page_shows_a_whole_event_and_all_columns_of_the_story() {
+    let Some(browser) = Browser::start() else { return };
+    let folder = TempDir::new().unwrap();
+    browser.open(&write_page(&folder, &["raft", "--bug", "commit-clamp", "--seed", "290"]), "");
+    browser.emulate_width(390);
+    let hidden = "return [...document.querySelectorAll('.explanation td')]
+        .filter((cell) => cell.getBoundingClientRect().right > innerWidth).length";
+    assert_eq!(browser.script(hidden), 0);
+    let row = browser.script(
+        "const row = [...document.querySelectorAll('.row')].find((row) => row.title.length > 80);
+        row.click();
+        return row.title",
+    );
+    for id in ["event-text", "selected"] {
+        assert!(browser.text_of(id).ends_with(row.as_str().unwrap()), "{id}: {row}");
+        let fits = format!("const it = document.getElementById('{id}'); return it.scrollWidth <= it.clientWidth");
+        assert_eq!(browser.script(&fits), true, "{id}");
+    }
+    let swipe = browser.script("return getComputedStyle(document.getElementById('diagram')).touchAction");
+    assert!(swipe.as_str().unwrap().contains("pan-y"), "{swipe}");
+}
+
+#[test]
+fn a_loss_rate_is_a_percentage() {
+    let Some(browser) = Browser::start() else { return };
+    let folder = TempDir::new().unwrap();
+    let loss = "faults={timeline: [{id: lossy, at: 1s, who: 0, kind: {loss: {links: {shape: isolate}, odds: 21559223997/549755813888}}}]}";
+    browser.open(&write_page(&folder, &["raft/start", "--set", loss]), "#t=1s");
+    assert!(browser.text_of("rows").contains("fault lossy 3.9% "), "{}", browser.text_of("rows"));
+}
+
+#[test]
+fn buttons_keep_their_labels_and_the_focus() {
+    let Some(browser) = Browser::start() else { return };
+    let folder = TempDir::new().unwrap();
+    browser.open(&failing_run_page(&folder), "");
+    browser.script("document.getElementById('previous-state').focus()");
+    let mut instants = BTreeSet::new();
+    for _ in 0..3 {
+        browser.press(" ");
+        instants.insert(browser.text_of("at"));
+    }
+    assert_eq!(instants.len(), 3, "{instants:?}");
+    browser.script(
+        "const copy = document.getElementById('copy');
+        window.labels = 0;
+        // The second click comes while the button still answers the first.
+        new MutationObserver(() => { if (++labels === 1) copy.click(); }).observe(copy, { childList: true });
+        copy.click()",
+    );
+    browser.wait("return labels > 2 && document.getElementById('copy').textContent === 'copy command'");
+}
+
+#[test]
+fn one_step_leads_back_to_the_gate_and_so_does_a_link() {
+    let Some(browser) = Browser::start() else { return };
+    let lab = Sandbox::new();
+    std::fs::create_dir(lab.path("ci reports")).unwrap();
+    let gate = ["gate", "raft", "--bug", "no-log-check", "--from", "5", "--seeds", "1", "--no-shrink"];
+    assert_eq!(lab.run(&[&gate[..], &["--report", "ci reports/gate.html"]].concat()).code, 1);
+    let is_at_gate = "return location.pathname.endsWith('/ci%20reports/gate.html') && document.links.length > 0";
+    let open_finding = || {
+        browser.script("[...document.links].find((link) => link.pathname.endsWith('.report.html')).click()");
+        browser.wait("return document.documentElement.dataset.ready === 'true'");
+    };
+    browser.open_without_script(&lab.path("ci reports/gate.html"));
+    open_finding();
+    let click = |n: usize| {
+        browser.script(&format!("document.querySelectorAll('.explanation a')[{n}].click()"));
+        browser.text_of("clock")
+    };
+    assert_eq!((0..4).map(click).collect::<BTreeSet<_>>().len(), 4);
+    browser.back();
+    assert_eq!(browser.script(is_at_gate), true);
+    open_finding();
+    browser.script("document.getElementById('summary').click()");
+    browser.wait(is_at_gate);
 }
 
 /// A script that steps back a hundred times, and returns the sorted milliseconds until each next frame was drawn.

@@ -28,6 +28,9 @@ pub struct RunRecord<'a, P: Process> {
     pub events: &'a [(Time, WorldEvent)],
     /// The messages from and to the nodes that the evidence names, or all messages if it names no node.
     pub messages: &'a [Transmission<P::Msg>],
+    /// The messages that nodes have handled. A cluster of more than 64 nodes has only those that the nodes of the
+    /// evidence have handled.
+    pub receipts: &'a [Receipt<P::Msg>],
     /// The operations of the clients.
     pub history: &'a History<P::Op, P::Reply>,
 }
@@ -52,6 +55,28 @@ impl<'a, P: Process> RunRecord<'a, P> {
     pub fn evidence_is(&self, name: &str, value: &dyn Debug) -> bool {
         self.evidence(name).is_some_and(|known| without_some(known) == without_some(&format!("{value:?}")))
     }
+
+    /// The messages that a node had handled since its last boot when it reported the fact at this place in
+    /// [`facts`](Self::facts).
+    #[must_use]
+    pub fn handled_before(&self, place: usize) -> impl DoubleEndedIterator<Item = &'a Receipt<P::Msg>> + use<'a, P> {
+        let EventContext { node, life, .. } = self.facts[place].0;
+        let earlier = &self.receipts[..self.receipts.partition_point(|it| it.facts_before <= place)];
+        earlier.iter().filter(move |it| (it.at.node, it.at.life) == (node, life))
+    }
+}
+
+/// A message that a node has handled. If the node was paused or busy, that was later than its arrival.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Receipt<M> {
+    /// The receiver, and when its handler was called.
+    pub at: EventContext,
+    /// The sender.
+    pub from: NodeId,
+    /// The message.
+    pub message: M,
+    /// How many of the recorded facts had been reported by then.
+    pub facts_before: usize,
 }
 
 /// A message between two nodes that arrived or was dropped.
@@ -96,6 +121,9 @@ pub struct Sentence {
     pub at: Option<Time>,
     /// The whole sentence.
     pub text: String,
+    /// The node whose crash it describes.
+    #[serde(skip)]
+    pub crashed: Option<NodeId>,
 }
 
 impl Explanation {
@@ -105,13 +133,23 @@ impl Explanation {
     /// Adds what happened at an instant: "n1 voted for n0" becomes "At 1.250s, n1 voted for n0." Events are kept in
     /// the order of their instants.
     pub fn event(&mut self, at: Time, what: &str) {
+        self.insert_event(at, what, None);
+    }
+
+    /// Adds an [event](Self::event) in which a node crashed. The cluster view then shows the node as down, even if it
+    /// restarts at the same instant.
+    pub fn crash(&mut self, at: Time, node: NodeId, what: &str) {
+        self.insert_event(at, what, Some(node));
+    }
+
+    fn insert_event(&mut self, at: Time, what: &str, crashed: Option<NodeId>) {
         let place = self.sentences.partition_point(|other| other.at.is_some_and(|other| other <= at));
-        self.insert(place, Sentence { at: Some(at), text: format!("At {}, {what}.", short_time(at)) });
+        self.insert(place, Sentence { at: Some(at), text: format!("At {}, {what}.", short_time(at)), crashed });
     }
 
     /// Adds a whole sentence that follows all events.
     pub fn conclusion(&mut self, sentence: &str) {
-        self.insert(self.sentences.len(), Sentence { at: None, text: sentence.to_owned() });
+        self.insert(self.sentences.len(), Sentence { at: None, text: sentence.to_owned(), crashed: None });
     }
 
     fn insert(&mut self, place: usize, sentence: Sentence) {

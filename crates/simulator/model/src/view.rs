@@ -22,6 +22,8 @@ pub struct ViewedNode<'a, P: Process> {
     pub config: &'a P::Config,
     /// All nodes at the same instant.
     pub nodes: ClusterView<'a, P>,
+    /// Returns whether a node is paused at this instant.
+    pub is_paused: &'a dyn Fn(NodeId) -> bool,
     /// The violation that the run has, at this instant or at another one. If its story has a
     /// [subject](crate::explain::Explanation::set_subject), that is its evidence.
     pub violation: Option<&'a Violation>,

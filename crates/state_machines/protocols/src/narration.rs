@@ -74,8 +74,13 @@ pub(crate) fn add_crash(out: &mut Explanation, events: &[(Time, WorldEvent)], no
     };
     let boot =
         events[place..].iter().find(|(_, event)| matches!(*event, WorldEvent::Boot { node: it, .. } if it == node));
-    let restart = boot.map(|&(at, _)| format!("; it restarted at {}", short_time(at))).unwrap_or_default();
-    out.event(events[place].0, &format!("{node} {what}{restart}"));
+    let crashed = events[place].0;
+    let restart = match boot {
+        Some(&(at, _)) if at == crashed => "; it restarted at once".to_owned(),
+        Some(&(at, _)) => format!("; it restarted at {}", short_time(at)),
+        None => String::new(),
+    };
+    out.crash(crashed, node, &format!("{node} {what}{restart}"));
 }
 
 /// Adds the first crash of a node since an instant, in which it lost what it had not synced.

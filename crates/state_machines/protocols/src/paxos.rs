@@ -486,6 +486,10 @@ impl Protocol for Paxos {
         Some(explain::explain(run))
     }
 
+    fn explain_liveness(run: &RunRecord<'_, Self>) -> Option<Explanation> {
+        explain::duel(run)
+    }
+
     fn core(
         config: &PaxosConfig,
         _: ClusterView<'_, Self>,

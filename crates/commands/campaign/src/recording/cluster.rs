@@ -1,7 +1,8 @@
 //! Records what the cluster view of a report shows: the condition, the links and the rows of each node over time.
 //!
 //! A node is described by *parts*, each a short JSON text: first its header, then its rows. Each distinct part is
-//! stored once, and a node has a frame with the numbers of its parts for each instant at which one has changed.
+//! stored once, and a node has a frame with the numbers of its parts for each instant at which one has changed. A node
+//! that crashes and restarts at one instant has two frames there.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -153,7 +154,7 @@ impl<'a> ClusterRecorder<'a> {
         }
     }
 
-    /// Records a node if it has changed. Returns whether the protocol's own rows have changed.
+    /// Records a node if it has changed. Returns whether its condition or the protocol's own rows have changed.
     fn record(&mut self, run: &dyn ViewedRun, lane: usize, with_links: bool) -> bool {
         let (node, at) = (self.lanes[lane], run.now());
         let (condition, status) = run.node(node);
@@ -181,13 +182,15 @@ impl<'a> ClusterRecorder<'a> {
         self.bytes += size_of::<Frame>() + size_of_val(&*parts);
         let frames = &mut self.recording.nodes[lane];
         let since = previous.as_ref().map_or(Time::ZERO, |it| it.at);
+        let old_condition = previous.as_ref().map(|it| it.header.condition);
+        let restarts = old_condition == Some(Condition::Down) && condition != Condition::Down;
         match frames.last_mut() {
-            Some(last) if since == at => last.1 = parts,
+            Some(last) if since == at && !restarts => last.1 = parts,
             _ => frames.push(Frame(at.0 - since.0, parts)),
         }
-        let has_news = previous.is_some_and(|it| (has_own_rows || it.has_own_rows) && it.rows != rows);
+        let has_new_rows = previous.is_some_and(|it| (has_own_rows || it.has_own_rows) && it.rows != rows);
         self.latest[lane] = Some(Latest { at, header, rows, has_own_rows });
-        has_news
+        has_new_rows || old_condition != Some(condition)
     }
 
     /// Returns the rows of a node, and whether they differ from the default.

@@ -305,7 +305,7 @@ pub fn describe_record(record: &Record, similar: &str) -> String {
 
 /// Makes a detail readable: removes the repeated name of a variant that wraps a struct of the same name, removes double
 /// spaces, and writes ratios of very large numbers in per cent.
-fn clean_detail(detail: &str) -> String {
+pub(super) fn clean_detail(detail: &str) -> String {
     let detail = match detail.split_once('(') {
         Some((name, rest)) if rest.starts_with(&format!("{name} {{")) => rest.strip_suffix(')').unwrap_or(rest),
         _ => detail,
@@ -317,7 +317,14 @@ fn clean_detail(detail: &str) -> String {
 fn percentage(word: &str) -> Option<String> {
     let (hits, of) = word.split_once('/')?;
     let (hits, of): (u64, u64) = (hits.parse().ok()?, of.parse().ok()?);
-    (of > 0).then(|| format!("{:.1}%", hits as f64 / of as f64 * 100.0))
+    if of == 0 {
+        return None;
+    }
+    // A rare loss must not read as none.
+    let percent = hits as f64 / of as f64 * 100.0;
+    let decimals =
+        (1..9).find(|&decimals| hits == 0 || percent * f64::from(10_u32.pow(decimals)) >= 1.0).unwrap_or(9) as usize;
+    Some(format!("{percent:.decimals$}%"))
 }
 
 #[cfg(test)]

@@ -9,6 +9,7 @@ use flate2::Compression;
 use flate2::write::DeflateEncoder;
 use serde::Serialize;
 
+use super::excerpt::clean_detail;
 use super::recorder::Recorder;
 use super::states::Patch;
 use seedstorm_base::ids::{ClientId, NodeId, NodeSet};
@@ -276,7 +277,10 @@ impl Events {
         let mut sent: BTreeMap<u64, i32> = BTreeMap::new();
         let mut last_text = -1;
         for (number, record) in records {
-            let text = texts.number(&record.detail);
+            let text = match record.what {
+                RecordKind::Fault => texts.number(&clean_detail(&record.detail)),
+                _ => texts.number(&record.detail),
+            };
             let known = record.message.and_then(|message| match record.what {
                 _ if record.is_arrival() => sent.remove(&message),
                 RecordKind::Twice => sent.insert(message, last_text).and(None),

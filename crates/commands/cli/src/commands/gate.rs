@@ -69,7 +69,7 @@ pub(crate) struct Args {
 pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
     let started = Instant::now();
     args.check(runners)?;
-    let files = &args.options.failure_args.open()?;
+    let files = &args.options.failure_args.open()?.linking_to(args.options.outputs.report.clone());
     args.options.shard.iter().for_each(|shard| console.print_note(&format!("shard {shard}")));
     note_built_in(&args.paths, console);
     let Selection { jobs, mut unusable, skipped, sweeps, models_elsewhere } = args.select(files, runners, console);

@@ -231,7 +231,7 @@ impl Args {
         let timer = StopTimer::new(deadline.map(|deadline| deadline.saturating_duration_since(Instant::now())));
         let (runs, spinner) =
             (self.chances.unwrap_or((shrunk.runs / 4).clamp(12, 512)), Spinner::start("writing the report"));
-        let report = SavedReport::of_shrunk(runner, (file, &shrunk.why), (runs, jobs), timer.flag());
+        let report = SavedReport::of_shrunk(runner, (file, &shrunk.why, None), (runs, jobs), timer.flag());
         drop(spinner);
         if report.as_ref().is_err_and(|error| error.exit == Exit::Interrupted) {
             console.print_note("there was no time for the report; `run` writes one with --report");

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use super::run_output::check_overwrite;
 use crate::report::campaign::{github, page, text};
+use crate::report::html::link;
 use crate::terminal::browser;
 use crate::terminal::console::Console;
 use crate::terminal::error::CliError;
@@ -25,7 +26,7 @@ pub(crate) struct CiOutput {
     /// Write an HTML report to this file. It links to each finding, and has tables of properties, assertions, faults
     /// and operations
     #[arg(long, value_name = "FILE.html")]
-    report: Option<PathBuf>,
+    pub(crate) report: Option<PathBuf>,
     /// After a failure of programs or services, also print all its details and the tables of faults and checks
     #[arg(long, short)]
     pub(crate) verbose: bool,
@@ -126,20 +127,6 @@ pub(crate) fn open_first_report(results: &Results, console: &Console) {
         Some(page) => browser::open(Path::new(page), console),
         None => console.print_note("--open: no finding has an HTML report; `run --open` shows the report of any run"),
     }
-}
-
-/// The relative address of a file for a page in this directory.
-fn link(directory: &Path, file: &Path) -> String {
-    let [directory, file] =
-        [directory, file].map(|path| path.canonicalize().or_else(|_| std::path::absolute(path)).unwrap_or_default());
-    let common = directory.iter().zip(&file).take_while(|(own, other)| own == other).count();
-    let encoded = |byte: &u8| match byte {
-        b'.' | b'-' | b'_' => char::from(*byte).to_string(),
-        _ if byte.is_ascii_alphanumeric() => char::from(*byte).to_string(),
-        _ => format!("%{byte:02X}"),
-    };
-    let down = file.iter().skip(common).map(|name| name.as_encoded_bytes().iter().map(encoded).collect::<String>());
-    directory.iter().skip(common).map(|_| "..".to_owned()).chain(down).collect::<Vec<_>>().join("/")
 }
 
 /// The path of a file from the root of its repository, where GitHub looks for it, whatever directory a step works in.

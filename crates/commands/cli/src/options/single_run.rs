@@ -23,6 +23,7 @@ use crate::terminal::pending_files;
 use crate::terminal::shell::command;
 use seedstorm_campaign::campaign::Job;
 use seedstorm_campaign::runner::{RunOptions, RunResult, Runner};
+use seedstorm_campaign::shipped;
 
 use seedstorm_base::rng::Seed;
 use seedstorm_kernel::scenario::{Document, Reproducer, Scenario, ScenarioError};
@@ -203,7 +204,10 @@ impl Prepared<'_> {
         (recording, saved): (Option<&Recording>, Option<&SavedReproducer>),
         explanation: Option<&Explanation>,
     ) -> Result<String, CliError> {
-        let replay = self.replay_command(saved);
+        // A page is often read where its reproducer is not, and a built-in scenario of state machines needs none.
+        let is_built_in = shipped::scenario(Path::new(&self.source)).is_some();
+        let needs_file = !is_built_in || self.runner.capabilities().has_requests_and_logs;
+        let replay = self.replay_command(if needs_file { saved } else { None });
         output.page((&self.run_setup(), outcome, verdict), (&replay, recording), explanation, state.until)
     }
 

@@ -21,13 +21,19 @@ pub(crate) struct Files {
     pub(super) has_reports: bool,
     /// The time for shrinking all findings of a scenario, if the user has stated it. Zero turns shrinking off.
     pub(super) shrink_time: Option<Duration>,
+    /// The HTML report of the whole campaign, to which the report of each finding links.
+    pub(super) summary: Option<PathBuf>,
     /// The temporary file that marks an empty directory as one for reproducers.
     marker: Option<NamedTempFile>,
 }
 
 impl Files {
     pub(crate) fn new(folder: PathBuf, has_reports: bool, shrink_time: Option<Duration>) -> Self {
-        Self { folder, has_reports, shrink_time, marker: None }
+        Self { folder, has_reports, shrink_time, summary: None, marker: None }
+    }
+
+    pub(crate) fn linking_to(self, summary: Option<PathBuf>) -> Self {
+        Self { summary, ..self }
     }
 
     pub(crate) fn shrinks(&self) -> bool {

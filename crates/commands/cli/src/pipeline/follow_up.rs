@@ -23,6 +23,7 @@ use super::reproducer_file::default_output;
 use super::run_page::Extras;
 use super::run_request::RunRequest;
 use super::saved_report::SavedReport;
+use crate::report::html::link;
 use crate::report::run::setup::{RunSetup, drawn_settings};
 use crate::report::terminal::plural;
 use crate::terminal::error::CliError;
@@ -116,12 +117,19 @@ impl Pipeline<'_> {
         };
         let run = RunSetup { runner, scenario, plan, seed, source: self.file(), open: &open };
         let why = case.kept.why.as_deref().unwrap_or_default();
-        let extras = Extras { why, shared: Some(shared), known: case.known.as_ref(), ..Extras::default() };
+        let link = self.summary_link();
+        let (shared, known) = (Some(shared), case.known.as_ref());
+        let extras = Extras { why, shared, known, summary_link: link.as_deref(), ..Extras::default() };
         match SavedReport::of((&run, outcome), (case.kept.reproducer.as_ref(), &case.kept.replay), extras, stop) {
             Err(error) if error.exit == Exit::Nondeterministic => self.note_difference(case),
             report => report?.add_to(&mut case.kept),
         }
         Ok(())
+    }
+
+    /// The address of the campaign's own report, as seen from the reports of its findings.
+    fn summary_link(&self) -> Option<String> {
+        self.files.summary.as_ref().map(|summary| link(&self.files.folder, summary))
     }
 
     /// Gives each of these cases a shrunk scenario, which users can keep as a regression test.
@@ -183,7 +191,9 @@ impl Pipeline<'_> {
             && self.files.has_reports
             && runner.capabilities().has_requests_and_logs
         {
-            SavedReport::of_shrunk(runner, (Path::new(shrunk), why), (0, self.jobs), stop)?.add_as_shrunk(kept, stop);
+            let link = self.summary_link();
+            SavedReport::of_shrunk(runner, (Path::new(shrunk), why, link.as_deref()), (0, self.jobs), stop)?
+                .add_as_shrunk(kept, stop);
         }
         Ok(())
     }

@@ -34,6 +34,8 @@ pub(crate) struct Extras<'a> {
     /// The passing runs that other findings have been compared with.
     pub(crate) shared: Option<&'a SharedRuns>,
     pub(crate) known: Option<&'a Known>,
+    /// The address of the report of the gate that has found this run.
+    pub(crate) summary_link: Option<&'a str>,
 }
 
 /// The page of the run that had this outcome. `rerun` runs it again with a tracer, once at most.
@@ -44,20 +46,20 @@ pub(crate) fn page(
     rerun: impl FnOnce(RunOptions<'_>) -> Result<RunResult, CliError>,
 ) -> Result<String, CliError> {
     let RunSetup { runner, scenario, .. } = *run;
-    let Extras { recording, chances, why, has_segments, .. } = extras;
+    let Extras { recording, chances, why, has_segments, summary_link, .. } = extras;
     let (layout, excerpt) = (scenario.nodes.layout(runner.groups())?, Excerpt::default());
     let page = Page { run, layout: &layout, outcome, verdict, excerpt: &excerpt, replay, save_command: None };
     if has_segments || !runner.capabilities().has_requests_and_logs {
         return page_of_events(page, extras, rerun);
     }
     let diagnosis = recording.and_then(|it| it.diagnosis.as_ref()).ok_or_else(nondeterminism_error)?;
-    Ok(AccountPage { diagnosis, chances, why }.html(&page))
+    Ok(AccountPage { diagnosis, chances, why, summary_link }.html(&page))
 }
 
 /// The page that has each message, timer and state.
 fn page_of_events(
     page: Page<'_>,
-    Extras { recording, explanation, chances, .. }: Extras<'_>,
+    Extras { recording, explanation, chances, summary_link, .. }: Extras<'_>,
     rerun: impl FnOnce(RunOptions<'_>) -> Result<RunResult, CliError>,
 ) -> Result<String, CliError> {
     let Page { run, layout, outcome, .. } = page;
@@ -91,7 +93,8 @@ fn page_of_events(
     let own = excerpt.map(|recorder| recorder.borrow().excerpt()).unwrap_or_default();
     let page = Page { outcome: &result.outcome, excerpt: recording.map_or(&own, |it| &it.excerpt), ..page };
     let cluster = cluster_recording(run, &recorder.borrow(), &result.outcome, told.as_ref().or(violation));
-    Ok(page.html_with(&mut recorder.borrow_mut(), Additions { chances, explanation, cluster: cluster.as_ref() }))
+    let additions = Additions { chances, explanation, cluster: cluster.as_ref(), summary_link };
+    Ok(page.html_with(&mut recorder.borrow_mut(), additions))
 }
 
 /// Runs once more for the cluster view, if the nodes are state machines.

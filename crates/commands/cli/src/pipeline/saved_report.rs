@@ -71,7 +71,7 @@ impl SavedReport {
     /// this many runs on this many threads.
     pub(crate) fn of_shrunk(
         runner: &dyn Runner,
-        (file, why): (&Path, &str),
+        (file, why, summary_link): (&Path, &str, Option<&str>),
         (runs, jobs): (u64, NonZeroUsize),
         stop: &AtomicBool,
     ) -> Result<Self, CliError> {
@@ -89,6 +89,7 @@ impl SavedReport {
             recording: Some(&recording.ok_or_else(nondeterminism_error)?),
             chances: &chances,
             why,
+            summary_link,
             ..Extras::default()
         };
         let mut saved = Self::of((&run, &outcome), (file, &replay), extras, &AtomicBool::new(false))?;

@@ -1,6 +1,7 @@
-//! What all HTML reports share: escaping, templates and colours.
+//! What all HTML reports share: escaping, templates, links and colours.
 
 use std::fmt::{self, Display, Write};
+use std::path::Path;
 
 /// The colours and the basic styles of the reports of runs and of gates.
 pub(crate) const THEME: &str = include_str!("theme.css");
@@ -38,6 +39,20 @@ pub(crate) fn filled(template: &str, parts: &[(&str, String)]) -> String {
         rest = after;
     }
     page + rest
+}
+
+/// The relative address of a file for a page in this directory.
+pub(crate) fn link(directory: &Path, file: &Path) -> String {
+    let [directory, file] =
+        [directory, file].map(|path| path.canonicalize().or_else(|_| std::path::absolute(path)).unwrap_or_default());
+    let common = directory.iter().zip(&file).take_while(|(own, other)| own == other).count();
+    let encoded = |byte: &u8| match byte {
+        b'.' | b'-' | b'_' => char::from(*byte).to_string(),
+        _ if byte.is_ascii_alphanumeric() => char::from(*byte).to_string(),
+        _ => format!("%{byte:02X}"),
+    };
+    let down = file.iter().skip(common).map(|name| name.as_encoded_bytes().iter().map(encoded).collect::<String>());
+    directory.iter().skip(common).map(|_| "..".to_owned()).chain(down).collect::<Vec<_>>().join("/")
 }
 
 #[cfg(test)]

@@ -85,7 +85,8 @@ impl<P: Protocol> ViewedRun for Viewed<P> {
     fn add_rows(&self, node: NodeId, violation: Option<&Violation>, rows: &mut Vec<Row>) {
         let sim = &self.sim;
         let (state, disk, config, nodes) = (sim.node(node), sim.disk(node), sim.config_of(node), sim.nodes());
-        P::view_rows(&ViewedNode { node, state, disk, config, nodes, violation }, rows);
+        let is_paused = &|node| sim.condition_of(node) == Condition::Paused;
+        P::view_rows(&ViewedNode { node, state, disk, config, nodes, is_paused, violation }, rows);
     }
 }
 

@@ -3,13 +3,17 @@
 use super::Sim;
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::Time;
-use seedstorm_model::explain::{Delivery, RunRecord, Transmission};
+use seedstorm_model::explain::{Delivery, Receipt, RunRecord, Transmission};
 use seedstorm_model::process::Process;
+use seedstorm_model::process::turn::Input;
 use seedstorm_model::property::{EventContext, Properties, Violation, WorldEvent};
 use seedstorm_model::workload::Workload;
 
 /// A list that reaches this length loses its older half.
 const MAX_ITEMS: usize = 2_000_000;
+
+/// In a cluster of at most this many nodes, the receipts of all nodes are recorded.
+const SMALL_CLUSTER: u32 = 64;
 
 /// The lists of a [`RunRecord`].
 pub(super) struct RunRecorder<P: Process> {
@@ -18,6 +22,7 @@ pub(super) struct RunRecorder<P: Process> {
     facts: Vec<(EventContext, P::Fact)>,
     events: Vec<(Time, WorldEvent)>,
     messages: Vec<Transmission<P::Msg>>,
+    receipts: Vec<Receipt<P::Msg>>,
 }
 
 fn push_bounded<T>(list: &mut Vec<T>, item: T) {
@@ -43,8 +48,8 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     /// a nondeterministic protocol has another violation this time.
     pub(crate) fn record_until(&mut self, violation: &Violation, is_stopped: &dyn Fn() -> bool) -> Option<()> {
         let nodes = violation.evidence.nodes.iter().copied().collect();
-        self.recorder =
-            Some(Box::new(RunRecorder { nodes, facts: Vec::new(), events: Vec::new(), messages: Vec::new() }));
+        let (facts, events, messages, receipts) = Default::default();
+        self.recorder = Some(Box::new(RunRecorder { nodes, facts, events, messages, receipts }));
         self.freeze_at_violation();
         // A property of the clients' history is checked only at the end, but names an earlier instant.
         while self.violation().is_none() && self.step_until(violation.at) {
@@ -57,9 +62,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
 
     /// What [`record_until`](Self::record_until) has recorded.
     pub(crate) fn run_record<'a>(&'a self, violation: &'a Violation) -> Option<RunRecord<'a, P>> {
-        let RunRecorder { facts, events, messages, .. } = self.recorder.as_deref()?;
+        let RunRecorder { facts, events, messages, receipts, .. } = self.recorder.as_deref()?;
         let (config, nodes, history) = (self.configs.shared(), self.nodes(), self.history());
-        Some(RunRecord { violation, config, nodes, facts, events, messages, history })
+        Some(RunRecord { violation, config, nodes, facts, events, messages, receipts, history })
     }
 
     /// The recorder, unless the property is violated already. The rest of that turn is not recorded.
@@ -70,6 +75,11 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     #[cold]
     pub(super) fn record_fact(&mut self, at: EventContext, fact: &P::Fact) {
         if let Some(recorder) = self.active_recorder() {
+            if recorder.facts.len() == MAX_ITEMS {
+                for receipt in &mut recorder.receipts {
+                    receipt.facts_before = receipt.facts_before.saturating_sub(MAX_ITEMS / 2);
+                }
+            }
             push_bounded(&mut recorder.facts, (at, fact.clone()));
         }
     }
@@ -88,6 +98,29 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     pub(super) fn record_arrival(&mut self, from: NodeId, to: NodeId, msg: &P::Msg) {
         if self.node(to).is_some() {
             self.record_transmission(from, to, Delivery::Arrived(msg.clone()));
+        }
+        if self.nodes.0[to.index()].plain {
+            self.record_receipt(from, to, msg);
+        }
+    }
+
+    /// Records an input that a node which was not `plain` is about to handle.
+    pub(super) fn record_input(&mut self, node: NodeId, input: &Input<P>) {
+        if self.recorder.is_some()
+            && let Input::Message { from, msg } = input
+        {
+            self.record_receipt(*from, node, msg);
+        }
+    }
+
+    #[cold]
+    fn record_receipt(&mut self, from: NodeId, node: NodeId, msg: &P::Msg) {
+        let at = EventContext { now: self.now, node, life: self.life(node) };
+        let is_small = self.layout.len() <= SMALL_CLUSTER;
+        if let Some(RunRecorder { nodes, facts, receipts, .. }) = self.active_recorder()
+            && (is_small || nodes.contains(node))
+        {
+            push_bounded(receipts, Receipt { at, from, message: msg.clone(), facts_before: facts.len() });
         }
     }
 

@@ -138,6 +138,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         }
         let cold = slot.cold();
         if cold.is_ready() {
+            self.record_input(node, &input);
             self.turn_outlined(node, input);
             self.nodes.0[node.index()].update_plain();
             return self.checkpoint_if_due();
@@ -359,7 +360,10 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
                 touched.insert(node);
             }
             match waiting {
-                Waiting::Input(input) => self.turn_outlined(node, input),
+                Waiting::Input(input) => {
+                    self.record_input(node, &input);
+                    self.turn_outlined(node, input);
+                }
                 Waiting::Timer(order) => {
                     if let Some(timer) = self.nodes.0[node.index()].timers.take_due(order) {
                         self.turn_outlined(node, Input::Timer(timer));

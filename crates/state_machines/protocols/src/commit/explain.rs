@@ -32,9 +32,9 @@ fn one_transaction<P: CommitNode>(run: &RunRecord<'_, P>, out: &mut Explanation)
     it.add_start(run, out);
     it.add_votes(out);
     if let Some(first) = it.decisions.first() {
-        it.add_decision(run, first, out);
+        it.add_decision(first, out);
         if let Some(contrary) = it.decisions.iter().rfind(|other| other.outcome != first.outcome) {
-            it.add_decision(run, contrary, out);
+            it.add_decision(contrary, out);
         }
     }
     // There is room for one fault. A crash of a node of the evidence says most.
@@ -61,7 +61,7 @@ fn transaction_conclusion<P: CommitNode>(run: &RunRecord<'_, P>, it: &Transactio
             format!("The transaction is committed on {committed}, but aborted on {aborted}.")
         }
         "commit_needs_all_yes" => {
-            let missing: Vec<NodeId> = it.participants.iter().filter(|&node| !it.has_voted(node, true)).collect();
+            let missing: Vec<NodeId> = it.participants.iter().filter(|&node| !it.logged_yes.contains(node)).collect();
             format!(
                 "A commit needs a yes vote on the disk of every participant, and {} had not logged one.",
                 list(&missing)
@@ -104,7 +104,7 @@ fn once_per_request<P: CommitNode>(run: &RunRecord<'_, P>, out: &mut Explanation
     let both = [Transaction::named(run, "first")?, Transaction::named(run, "then")?];
     for it in &both {
         it.add_start(run, out);
-        it.add_decision(run, it.first_commit()?, out);
+        it.add_decision(it.first_commit()?, out);
     }
     add_first_crash(out, run.events, both[0].txn.coordinator, both[0].began);
     out.set_table(overview(run, "The two transactions", &both));
@@ -115,7 +115,7 @@ fn failures_final<P: CommitNode>(run: &RunRecord<'_, P>, out: &mut Explanation) 
     let request = run.history.operations.iter().rfind(|operation| run.evidence_is("request", &operation.id))?;
     let it = run.facts.iter().find_map(|(_, fact)| match *fact {
         Fact::Begun { txn, id, .. } if id == request.id => {
-            Transaction::of(run.facts, txn).filter(|it| it.first_commit().is_some())
+            Transaction::of(run, txn).filter(|it| it.first_commit().is_some())
         }
         _ => None,
     })?;
@@ -123,7 +123,7 @@ fn failures_final<P: CommitNode>(run: &RunRecord<'_, P>, out: &mut Explanation) 
     out.set_subject(it.subject(run));
     it.add_start(run, out);
     it.add_votes(out);
-    it.add_decision(run, it.first_commit()?, out);
+    it.add_decision(it.first_commit()?, out);
     let failed = request.returned.map_or(run.violation.at, |(at, _)| at);
     out.event(failed, &format!("the client was told that {} had failed", request.id));
     Some("The money has moved, although the client believes that it has not.".to_owned())
@@ -133,13 +133,13 @@ fn serializable<P: CommitNode>(run: &RunRecord<'_, P>, out: &mut Explanation) ->
     let dependencies = run.evidence("for")?;
     let is_mentioned = |name: String| dependencies.split([' ', ',', ';']).any(|word| word == name);
     let involved = run.facts.iter().filter_map(|(_, fact)| match *fact {
-        Fact::Begun { txn, .. } if is_mentioned(txn.to_string()) => Transaction::of(run.facts, txn),
+        Fact::Begun { txn, .. } if is_mentioned(txn.to_string()) => Transaction::of(run, txn),
         _ => None,
     });
     let involved: Vec<Transaction> = involved.take(MAX_ROWS).collect();
     for it in &involved {
         if let Some(decision) = it.decisions.first() {
-            it.add_decision(run, decision, out);
+            it.add_decision(decision, out);
             out.set_subject(it.subject(run));
         }
     }
@@ -180,7 +180,7 @@ fn latest_commits<P: CommitNode>(run: &RunRecord<'_, P>) -> StateTable {
             latest.insert(0, *txn);
         }
     }
-    let latest: Vec<Transaction> = latest.into_iter().filter_map(|txn| Transaction::of(run.facts, txn)).collect();
+    let latest: Vec<Transaction> = latest.into_iter().filter_map(|txn| Transaction::of(run, txn)).collect();
     let on = account.map(|account| format!(" on account {account}")).unwrap_or_default();
     let opening = run.config.params.opening;
     overview(run, &format!("The latest committed transactions{on}; each account began with {opening}"), &latest)

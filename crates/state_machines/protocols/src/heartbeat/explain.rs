@@ -157,7 +157,7 @@ pub(super) fn state_text(state: MemberState) -> String {
 
 fn views_table(run: &Run<'_>, peer: NodeId) -> StateTable {
     let graph = &run.config.watch_graph;
-    let columns = ["node", "state", &format!("view of {peer}"), &format!("last heard from {peer}")];
+    let columns = ["node", "state", &format!("view of {peer}"), &format!("last message from {peer}")];
     let mut table = StateTable::new(&format!("{peer} and the nodes that monitor it"), &columns);
     for node in table_nodes(&run.violation.evidence.nodes, &mut graph.watchers(peer)) {
         let view = match run.nodes.get(node).map(|view| (view.state, view.state.swim())) {
@@ -191,7 +191,12 @@ fn strong_accuracy(run: &Run<'_>, pair: Pair, out: &mut Explanation) -> String {
     add_pause(out, run.events, monitor, since);
     add_crash(out, run.events, &[monitor], since);
     add_drops(out, run, monitor, &[peer], since);
-    out.event(now, &format!("{monitor} suspected that {peer} was down"));
+    let is_unread = last_heard(run, pair).is_some_and(|(arrived, message)| {
+        let mut since = run.receipts.iter().rev().take_while(|it| it.at.now >= arrived);
+        !since.any(|it| (it.from, it.at.node) == (peer, monitor) && it.message == *message)
+    });
+    let unread = if is_unread { "; it had not yet read that sign of life" } else { "" };
+    out.event(now, &format!("{monitor} suspected that {peer} was down{unread}"));
     match condition(run, peer) {
         (state, Time::ZERO) => format!("But {peer} had been {state} from the start."),
         (state, since) => format!("But {peer} had been {state} since {}.", short_time(since)),

@@ -12,11 +12,16 @@ pub(super) fn rows(it: &ViewedNode<'_, Heartbeat>) -> Vec<Row> {
     // The story is about what the first of these nodes believes of the last one.
     let subject = it.violation.map_or(&[][..], |violation| &violation.evidence.nodes);
     let is_marked = |peer: NodeId| (subject.first(), subject.last()) == (Some(&it.node), Some(&peer));
-    let cell = |peer: NodeId| Cell {
-        caption: if is_down(peer) { "is down" } else { "is up" }.to_owned(),
-        is_wrong: suspects(peer) != is_down(peer),
-        is_marked: is_marked(peer),
-        ..Cell::new(peer)
+    let cell = |peer: NodeId| {
+        let (caption, is_wrong) = if is_down(peer) {
+            ("is down", !suspects(peer))
+        } else if (it.is_paused)(peer) {
+            // A detector cannot tell a pause from a crash, so it may suspect or trust this peer.
+            ("is paused", false)
+        } else {
+            ("is up", suspects(peer))
+        };
+        Cell { caption: caption.to_owned(), is_wrong, is_marked: is_marked(peer), ..Cell::new(peer) }
     };
     let peers = || graph.watched_by(it.node).filter(|_| it.state.is_some());
     let swim = it.state.and_then(Heartbeat::swim);

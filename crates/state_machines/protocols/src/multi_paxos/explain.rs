@@ -3,6 +3,7 @@
 use super::{Command, Fact, MultiPaxos, Slot};
 use crate::narration::{EMPTY, add_crash, cluster_rows, conclude, list, number, role};
 use crate::paxos::Ballot;
+use crate::paxos::check::promise_text;
 use crate::replicated::StateMachine;
 use crate::replicated::explain::{self as machine, Export};
 use seedstorm_base::digits::plural;
@@ -67,6 +68,8 @@ struct SlotProposal {
     ballot: Ballot,
     command: String,
     acceptors: Vec<NodeId>,
+    /// When the last of them accepted it.
+    accepted: Option<Time>,
 }
 
 impl SlotProposal {
@@ -79,7 +82,8 @@ impl SlotProposal {
                 Fact::Proposed { ballot, first, ref commands } if first <= slot => {
                     if let Some(command) = commands.get((slot - first) as usize) {
                         let command = command_name(command);
-                        all.push(Self { at: at.now, proposer: at.node, slot, ballot, command, acceptors: Vec::new() });
+                        let (acceptors, accepted) = (Vec::new(), None);
+                        all.push(Self { at: at.now, proposer: at.node, slot, ballot, command, acceptors, accepted });
                     }
                 }
                 Fact::Accepted { ballot, first, last } | Fact::Recovered { ballot, first, last }
@@ -89,6 +93,7 @@ impl SlotProposal {
                         && !proposal.acceptors.contains(&at.node)
                     {
                         proposal.acceptors.push(at.node);
+                        proposal.accepted = Some(at.now);
                     }
                 }
                 _ => {}
@@ -103,10 +108,14 @@ impl SlotProposal {
     }
 
     fn add_to(&self, out: &mut Explanation) {
-        let Self { at, proposer, slot, ballot, command, acceptors } = self;
-        let accepted =
-            if acceptors.is_empty() { String::new() } else { format!("; {} then accepted it", list(acceptors)) };
-        out.event(*at, &format!("{proposer} proposed {command} for slot {slot} in ballot {ballot:?}{accepted}"));
+        let Self { at, proposer, slot, ballot, command, acceptors, accepted } = self;
+        let what = format!("{command} for slot {slot} in ballot {ballot:?}");
+        match *accepted {
+            Some(at) => {
+                out.event(at, &format!("{} had accepted {what}, which {proposer} had proposed", list(acceptors)))
+            }
+            None => out.event(*at, &format!("{proposer} proposed {what}")),
+        }
     }
 }
 
@@ -130,9 +139,12 @@ fn ballots_monotone<M: StateMachine>(run: &Run<'_, M>, out: &mut Explanation) ->
     let node = run.evidence_node(0)?;
     if let Some((promised, lower)) = run.evidence("promised").zip(run.evidence("then")) {
         add_promise(run, node, out);
-        return Some(format!(
-            "The promise of {node} is now only {lower}, so it could accept a ballot below {promised}."
-        ));
+        let remembered = if lower == promise_text(Ballot::default()) {
+            lower.to_owned()
+        } else {
+            format!("only its promise for {lower}")
+        };
+        return Some(format!("{node} now remembers {remembered}, so it could accept a ballot below {promised}."));
     }
     let is_earlier =
         |fact: &Fact<M::Op>| matches!(fact, Fact::Prepared { ballot } if run.evidence_is("before", ballot));

@@ -44,11 +44,11 @@ impl Property<Paxos> for BallotsMonotone {
         let Acceptor { promised, accepted } = view.state.acceptor();
         if promised < *before {
             let evidence = Evidence::new("an acceptor's promise went back").node(view.node);
-            return evidence.value("promised", *before).value("then", promised).into();
+            return evidence.value("promised", *before).text("then", promise_text(promised)).into();
         }
         if accepted.is_some_and(|accepted| accepted.ballot > promised) {
             let evidence = Evidence::new("an acceptor accepted above its promise").node(view.node);
-            return evidence.value("accepted", accepted).value("promised", promised).into();
+            return evidence.value("accepted", accepted).text("promised", promise_text(promised)).into();
         }
         if promised == *before {
             return Evaluation::Skip;
@@ -56,6 +56,11 @@ impl Property<Paxos> for BallotsMonotone {
         *before = promised;
         Evaluation::Held
     }
+}
+
+/// A promise in evidence. The lowest ballot stands for none.
+pub(crate) fn promise_text(promised: Ballot) -> String {
+    if promised == Ballot::default() { "no promise".to_owned() } else { format!("{promised:?}") }
 }
 
 /// Everything that acceptors have ever accepted.

@@ -1,11 +1,12 @@
-//! Explains violations of the invariants of Paxos, by who promised, proposed and accepted what.
+//! Explains violations of the properties of Paxos, by who promised, proposed and accepted what.
 
 use super::{Ballot, Fact, Message, Paxos, Proposal, Value};
 use crate::narration::{EMPTY, add_crash, add_first_crash, cluster_rows, conclude, list, role};
 use seedstorm_base::ids::{NodeId, Voters};
 use seedstorm_base::time::Time;
 use seedstorm_base::vec_map::VecMap;
-use seedstorm_model::explain::{Delivery, Explanation, RunRecord, StateTable};
+use seedstorm_model::explain::{Explanation, Receipt, RunRecord, StateTable};
+use seedstorm_model::property::{Phase, WorldEvent};
 
 type Run<'a> = RunRecord<'a, Paxos>;
 
@@ -23,6 +24,49 @@ pub(super) fn explain(run: &Run<'_>) -> Explanation {
     conclude(out, run, conclusion);
     out.set_table(table(run));
     explanation
+}
+
+/// Explains a run that did not recover, if its proposers kept outbidding each other until the end.
+pub(super) fn duel(run: &Run<'_>) -> Option<Explanation> {
+    /// A duellist is outbid at least this often in the second half of the time for recovery.
+    const MIN_DEFEATS: usize = 2;
+    /// The story shows this many of the last defeats.
+    const EXAMPLES: usize = 3;
+    let &(healed, _) = run.events.iter().find(|(_, event)| *event == WorldEvent::Phase(Phase::Liveness))?;
+    let defeats = run.facts.iter().filter_map(|&(at, ref fact)| match *fact {
+        Fact::Outbid(higher) if at.now >= healed => Some((at, higher)),
+        _ => None,
+    });
+    let defeats: Vec<_> = defeats.collect();
+    let middle = Time(healed.0.midpoint(run.violation.at.0));
+    let late_defeats = |node: NodeId| defeats.iter().filter(|(at, _)| at.node == node && at.now >= middle).count();
+    let duellists: Vec<NodeId> = run.config.acceptors.iter().filter(|&it| late_defeats(it) >= MIN_DEFEATS).collect();
+    if duellists.len() < 2 {
+        return None;
+    }
+    let mut out = Explanation::default();
+    out.event(healed, "the faults stopped");
+    for (at, higher) in &defeats[defeats.len() - EXAMPLES..] {
+        out.event(
+            at.now,
+            &format!(
+                "{} gave up its ballot, because {} had begun the higher ballot {higher:?}",
+                at.node, higher.proposer
+            ),
+        );
+    }
+    out.conclusion(&format!(
+        "The proposers {} kept outbidding each other: {} ballots were given up after the faults stopped.",
+        list(&duellists),
+        defeats.len()
+    ));
+    if !run.facts.iter().any(|(_, fact)| matches!(fact, Fact::Learned(_))) {
+        out.conclusion(
+            "No node has learned a value. The nodes do not disagree, but the duel keeps them from deciding.",
+        );
+    }
+    out.set_table(table(run));
+    Some(out)
 }
 
 fn table(run: &Run<'_>) -> StateTable {
@@ -44,10 +88,10 @@ fn table(run: &Run<'_>) -> StateTable {
     table
 }
 
-/// All proposals, with the instants at which they were made.
-fn proposals(run: &Run<'_>) -> Vec<(Time, Proposal)> {
-    let proposals = run.facts.iter().filter_map(|(at, fact)| match fact {
-        Fact::Proposed(proposal) => Some((at.now, *proposal)),
+/// All proposals, with their places among the facts.
+fn proposals(run: &Run<'_>) -> Vec<(usize, Proposal)> {
+    let proposals = run.facts.iter().enumerate().filter_map(|(place, (_, fact))| match fact {
+        Fact::Proposed(proposal) => Some((place, *proposal)),
         _ => None,
     });
     proposals.collect()
@@ -75,45 +119,40 @@ fn add_acceptances(run: &Run<'_>, proposal: Proposal, out: &mut Explanation) {
     }
 }
 
-/// Adds a proposal. If the messages of its proposer are recorded, it also says which promises had reached that node.
-fn add_proposal(run: &Run<'_>, at: Time, Proposal { ballot, value }: Proposal, out: &mut Explanation) {
+/// Adds the proposal at this place among the facts, with the promises that its proposer had handled.
+fn add_proposal(run: &Run<'_>, place: usize, Proposal { ballot, value }: Proposal, out: &mut Explanation) {
     let proposer = ballot.proposer;
-    let mut text = format!("{proposer} proposed value {value} in ballot {ballot:?}");
-    if run.violation.evidence.nodes.contains(&proposer) {
-        let own = run.facts.iter().filter_map(|(by, fact)| match *fact {
-            Fact::Accepted(it) if by.node == proposer && by.now <= at && it.ballot < ballot => Some((it, proposer)),
-            _ => None,
-        });
-        let (mut promised, mut highest) = (vec![proposer], own.max());
-        for message in run.messages.iter().filter(|it| it.to == proposer && it.at <= at) {
-            if let Delivery::Arrived(Message::Promise(of, accepted)) = message.delivery
-                && of == ballot
-            {
-                promised.push(message.from);
-                highest = highest.max(accepted.map(|accepted| (accepted, message.from)));
-            }
-        }
-        text += &format!(", with promises from {}", list(&promised));
-        if let Some((accepted, by)) = highest.filter(|(accepted, _)| accepted.value != value) {
-            let source = if by == proposer {
-                "it had itself accepted".to_owned()
-            } else {
-                format!("the promise of {by} reported")
-            };
-            text += &format!("; {source} {} from ballot {:?}", accepted.value, accepted.ballot);
+    let own = run.facts[..place].iter().filter_map(|(by, fact)| match *fact {
+        Fact::Accepted(it) if by.node == proposer && it.ballot < ballot => Some((it, proposer)),
+        _ => None,
+    });
+    let (mut promised, mut highest) = (vec![proposer], own.max());
+    for receipt in run.handled_before(place) {
+        if let Message::Promise(of, accepted) = receipt.message
+            && of == ballot
+        {
+            promised.push(receipt.from);
+            highest = highest.max(accepted.map(|accepted| (accepted, receipt.from)));
         }
     }
-    out.event(at, &text);
+    let mut text =
+        format!("{proposer} proposed value {value} in ballot {ballot:?}, with promises from {}", list(&promised));
+    if let Some((accepted, by)) = highest.filter(|(accepted, _)| accepted.value != value) {
+        let source =
+            if by == proposer { "it had itself accepted".to_owned() } else { format!("the promise of {by} reported") };
+        text += &format!("; {source} {} from ballot {:?}", accepted.value, accepted.ballot);
+    }
+    out.event(run.facts[place].0.now, &text);
 }
 
 /// The proposal of this value that the most nodes accepted.
-fn best_proposal(run: &Run<'_>, value: Value) -> Option<(Time, Proposal)> {
+fn best_proposal(run: &Run<'_>, value: Value) -> Option<(usize, Proposal)> {
     let of_value = proposals(run).into_iter().filter(|(_, proposal)| proposal.value == value);
     most_accepted(run, of_value)
 }
 
 /// Of these proposals, the one that the most nodes accepted, and of several such the highest.
-fn most_accepted(run: &Run<'_>, proposals: impl Iterator<Item = (Time, Proposal)>) -> Option<(Time, Proposal)> {
+fn most_accepted(run: &Run<'_>, proposals: impl Iterator<Item = (usize, Proposal)>) -> Option<(usize, Proposal)> {
     let mut accepted_by: VecMap<Proposal, Voters> = VecMap::new();
     for (at, fact) in run.facts {
         if let Fact::Accepted(proposal) = fact {
@@ -121,6 +160,19 @@ fn most_accepted(run: &Run<'_>, proposals: impl Iterator<Item = (Time, Proposal)
         }
     }
     proposals.max_by_key(|(_, it)| (accepted_by.get(it).map_or(0, |nodes| nodes.len()), it.ballot))
+}
+
+/// When a node first promised a ballot that matches, and how many facts had been reported by then. It promises a ballot
+/// when it begins it, or when it handles a request of that ballot, unless it knows the decision.
+fn promise(run: &Run<'_>, node: NodeId, matches: &dyn Fn(Ballot) -> bool) -> Option<(Time, usize)> {
+    let own = run.facts.iter().enumerate().filter(|(_, (at, _))| at.node == node);
+    let begun = own.clone().find(|(_, (_, fact))| matches!(*fact, Fact::Prepared(ballot) if matches(ballot)));
+    let asked = run.receipts.iter().filter(|it| it.at.node == node).find(|it| {
+        let (Message::Prepare(ballot) | Message::Accept(Proposal { ballot, .. })) = it.message else { return false };
+        let mut earlier = own.clone().take_while(|&(place, _)| place < it.facts_before);
+        matches(ballot) && !earlier.any(|(_, (at, fact))| at.life == it.at.life && matches!(fact, Fact::Learned(_)))
+    });
+    begun.map(|(place, (at, _))| (at.now, place)).or(asked.map(|it| (it.at.now, it.facts_before)))
 }
 
 fn ballots_monotone(run: &Run<'_>, out: &mut Explanation) -> Option<String> {
@@ -142,12 +194,12 @@ fn ballots_monotone(run: &Run<'_>, out: &mut Explanation) -> Option<String> {
         add_acceptances(run, acceptor.accepted?, out);
         return Some(format!("But {node} has promised only the lower ballot {promised}."));
     }
-    let began = began("promised")?;
-    out.event(
-        began.now,
-        &format!("{} began ballot {promised}, and {node} then promised to reject lower ballots", began.node),
-    );
-    add_crash(out, run.events, &[node], began.now);
+    if let Some(began) = began("promised") {
+        out.event(began.now, &format!("{} began ballot {promised}", began.node));
+    }
+    let (at, _) = promise(run, node, &|ballot| run.evidence_is("promised", &ballot))?;
+    out.event(at, &format!("{node} promised to reject ballots below {promised}"));
+    add_crash(out, run.events, &[node], at);
     Some(match acceptor.promised {
         none if none == Ballot::default() => {
             format!("{node} now remembers no promise, so it could accept a lower ballot.")
@@ -160,19 +212,19 @@ fn ballots_monotone(run: &Run<'_>, out: &mut Explanation) -> Option<String> {
 
 fn p2c(run: &Run<'_>, out: &mut Explanation) -> Option<String> {
     let proposals = proposals(run);
-    let &(at, wrong) = proposals.iter().rfind(|(_, proposal)| run.evidence_is("proposal", proposal))?;
+    let &(place, wrong) = proposals.iter().rfind(|(_, proposal)| run.evidence_is("proposal", proposal))?;
     let Proposal { ballot, value } = wrong;
     if let Some(&(first, other)) = proposals.iter().find(|(_, it)| it.ballot == ballot && it.value != value) {
         add_proposal(run, first, other, out);
-        add_crash(out, run.events, &[ballot.proposer], first);
-        add_proposal(run, at, wrong, out);
+        add_crash(out, run.events, &[ballot.proposer], run.facts[first].0.now);
+        add_proposal(run, place, wrong, out);
         return Some(format!("Ballot {ballot:?} now has two values, so nodes could learn different ones."));
     }
     let rivals = proposals.iter().filter(|(_, it)| it.ballot < ballot && it.value != value);
     let (first, rival) = most_accepted(run, rivals.copied())?;
     add_proposal(run, first, rival, out);
     add_acceptances(run, rival, out);
-    add_proposal(run, at, wrong, out);
+    add_proposal(run, place, wrong, out);
     add_unreported_acceptance(run, rival, ballot, out);
     Some(format!(
         "In every majority of the {} acceptors, the latest value accepted below {ballot:?} is not {value}, so two values \
@@ -183,18 +235,25 @@ fn p2c(run: &Run<'_>, out: &mut Explanation) -> Option<String> {
 
 /// Adds an acceptor whose promise for a higher ballot did not report this proposal, if there is one.
 fn add_unreported_acceptance(run: &Run<'_>, proposal: Proposal, higher: Ballot, out: &mut Explanation) {
-    for &(accepted, _) in run.facts.iter().filter(|(_, fact)| *fact == Fact::Accepted(proposal)) {
-        let node = accepted.node;
-        let is_silent = run.messages.iter().any(|it| {
-            it.from == node && matches!(it.delivery, Delivery::Arrived(Message::Promise(of, last)) if of == higher && last < Some(proposal))
-        });
-        let had_begun = run
-            .facts
-            .iter()
-            .any(|(at, fact)| at.node == node && at.now < accepted.now && *fact == Fact::Prepared(higher));
-        if is_silent || had_begun {
-            add_first_crash(out, run.events, node, accepted.now);
-            let ballot = proposal.ballot;
+    let ballot = proposal.ballot;
+    for node in acceptors(run, proposal).0 {
+        let place = run.facts.iter().position(|(at, fact)| at.node == node && *fact == Fact::Accepted(proposal));
+        let Some((place, (promised, facts_before))) = place.zip(promise(run, node, &|it| it == higher)) else {
+            continue;
+        };
+        // The fact alone does not say when: a node also reports an earlier acceptance when it boots.
+        let is_request = |it: &Receipt<Message>| it.message == Message::Accept(proposal);
+        let is_later = run.handled_before(place).any(|it| is_request(it) && it.at.now >= promised);
+        if is_later && facts_before <= place {
+            return out.conclusion(&format!(
+                "{node} had promised {higher:?}, but then accepted in the lower ballot {ballot:?}."
+            ));
+        }
+        let is_silent = |it: &Receipt<Message>| {
+            it.from == node && matches!(it.message, Message::Promise(of, last) if of == higher && last < Some(proposal))
+        };
+        if place < facts_before && run.receipts.iter().any(is_silent) {
+            add_first_crash(out, run.events, node, run.facts[place].0.now);
             return out.conclusion(&format!(
                 "{node} accepted in ballot {ballot:?}, but its promise for {higher:?} did not report that."
             ));
@@ -204,8 +263,8 @@ fn add_unreported_acceptance(run: &Run<'_>, proposal: Proposal, higher: Ballot, 
 
 fn no_false_learning(run: &Run<'_>, out: &mut Explanation) -> Option<String> {
     let &(learned, Fact::Learned(value)) = run.facts.last()? else { return None };
-    let (at, proposal) = best_proposal(run, value)?;
-    add_proposal(run, at, proposal, out);
+    let (place, proposal) = best_proposal(run, value)?;
+    add_proposal(run, place, proposal, out);
     add_acceptances(run, proposal, out);
     out.event(learned.now, &format!("{} took {value} as chosen", learned.node));
     let (most, all) = (acceptors(run, proposal).0.len(), run.config.acceptors);
@@ -218,7 +277,7 @@ fn no_false_learning(run: &Run<'_>, out: &mut Explanation) -> Option<String> {
 
 fn nontriviality(run: &Run<'_>, out: &mut Explanation) -> Option<String> {
     match *run.facts.last()? {
-        (at, Fact::Proposed(proposal)) => add_proposal(run, at.now, proposal, out),
+        (_, Fact::Proposed(proposal)) => add_proposal(run, run.facts.len() - 1, proposal, out),
         (at, Fact::Learned(value)) => out.event(at.now, &format!("{} took {value} as chosen", at.node)),
         _ => return None,
     }
@@ -232,5 +291,5 @@ fn agreement(run: &Run<'_>, out: &mut Explanation) -> Option<String> {
         add_acceptances(run, best_proposal(run, value)?.1, out);
         out.event(learned.now, &format!("{} took {value} as chosen", learned.node));
     }
-    Some("Two different values were chosen.".to_owned())
+    Some("The nodes have learned two different values.".to_owned())
 }

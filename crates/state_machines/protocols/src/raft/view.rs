@@ -6,7 +6,7 @@ use super::disk::{Disk, HardState, Snapshot};
 use super::log::{Entry, Index, Log, LogEntry, Position, Term};
 use super::membership::Membership;
 use super::membership_log::MembershipLog;
-use super::message::Fact;
+use super::message::{Fact, Message};
 use super::{Raft, RaftConfig};
 use crate::kv::Store;
 use crate::replicated::{CommandKind, Extent, Replica, Replicated, Reply, ServiceRequest, StateMachine};
@@ -50,6 +50,12 @@ pub trait RaftNode: Process<Config: AsRef<RaftConfig>, Fact: AsRaftFact> {
     /// while it writes a term, if nothing leaves it that depends on the term.
     fn lasting_term(&self, disk: &Self::Disk) -> Term {
         Self::raft_disk(disk).hard.term
+    }
+
+    /// The term in which this message grants its receiver a vote, if it does. With it, stories name the votes that a
+    /// leader has received. Without it, they name the votes that were cast.
+    fn granted_vote(_message: &Self::Msg) -> Option<Term> {
+        None
     }
 }
 
@@ -193,6 +199,14 @@ impl AsRef<RaftConfig> for RaftConfig {
 impl<M: StateMachine> RaftNode for Raft<M> {
     type Machine = M;
     type Entry = Entry<M::Op>;
+
+    fn granted_vote(message: &Message<M>) -> Option<Term> {
+        match message {
+            Message::Vote { term, granted: true } => Some(*term),
+            Message::WithLease { message, .. } => Self::granted_vote(message),
+            _ => None,
+        }
+    }
 
     #[inline(always)]
     fn raft(&self) -> RaftView<'_, Entry<M::Op>> {

@@ -19,7 +19,8 @@ use seedstorm_campaign::chances::Chance;
 use seedstorm_campaign::diagnosis::Diagnosis;
 
 /// The parts of the script, in order.
-const SCRIPT: [&str; 4] = [
+const SCRIPT: [&str; 5] = [
+    include_str!("links.js"),
     include_str!("account_page/model.js"),
     include_str!("account_page/diagram.js"),
     include_str!("account_page/log.js"),
@@ -33,6 +34,8 @@ pub(crate) struct AccountPage<'a> {
     pub(crate) chances: &'a [Chance],
     /// What shrinking has found out, if this is the run of its result.
     pub(crate) why: &'a str,
+    /// The address of the report of the gate that has found this run.
+    pub(crate) summary_link: Option<&'a str>,
 }
 
 /// The warnings about exits and restarts. The header of a failing run already has the command that replays it.
@@ -57,9 +60,9 @@ impl AccountPage<'_> {
     }
 
     pub(crate) fn html(&self, page: &Page<'_>) -> String {
-        let (Self { diagnosis, chances, .. }, names, outcome) = (*self, page.run.names(), page.outcome);
+        let (Self { diagnosis, chances, summary_link, .. }, names, outcome) = (*self, page.run.names(), page.outcome);
         let (story, answer) = (diagnosis.story.as_ref(), story::answer(diagnosis, outcome, &names, story::LONG));
-        let mut parts = page.common_parts(chances, answer.as_ref().map(|answer| &*answer.title));
+        let mut parts = page.common_parts(chances, answer.as_ref().map(|answer| &*answer.title), summary_link);
         let (mut kept, mut header) = (BTreeSet::new(), String::new());
         if let Some((story, answer)) = story.zip(answer) {
             let in_log = |line: &StoryLine| (line.difference != Difference::Missing).then_some(line.index);

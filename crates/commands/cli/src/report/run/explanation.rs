@@ -69,8 +69,9 @@ pub(in crate::report) fn html(explanation: &Explanation, violated_at: Option<Tim
     let mut html = String::from("<section class=\"explanation\" aria-label=\"Explanation\">\n<ol>\n");
     for sentence in explanation.sentences() {
         let text = Escaped(&sentence.text);
+        let crash = sentence.crashed.map(|node| format!("&amp;crash={node}")).unwrap_or_default();
         html += &match violated_at {
-            Some(end) => format!("<li><a href=\"#t={}\">{text}</a></li>\n", sentence.at.unwrap_or(end)),
+            Some(end) => format!("<li><a href=\"#t={}{crash}\">{text}</a></li>\n", sentence.at.unwrap_or(end)),
             None => format!("<li>{text}</li>\n"),
         };
     }
@@ -80,7 +81,9 @@ pub(in crate::report) fn html(explanation: &Explanation, violated_at: Option<Tim
         html.extend(table.columns.iter().map(|name| format!("<th scope=\"col\">{}", Escaped(name))));
         for row in &table.rows {
             html += "\n<tr>";
-            html.extend(cells(table, row).map(|cell| format!("<td>{}", Escaped(cell))));
+            for (name, cell) in table.columns.iter().zip(cells(table, row)) {
+                html += &format!("<td data-label=\"{}\">{}", Escaped(name), Escaped(cell));
+            }
         }
         html += "\n</table></div></figure>\n";
     }
@@ -108,7 +111,7 @@ mod tests {
             explanation.set_table(StateTable { rows, ..StateTable::new(hostile, columns) });
             assert!(!text(&explanation, 80).contains('\u{1b}'));
             assert!(!html(&explanation, None).contains("<script>"));
-            assert_eq!(html(&explanation, None).matches("<td>").count(), 2 * columns.len());
+            assert_eq!(html(&explanation, None).matches("<td ").count(), 2 * columns.len());
         }
     }
 

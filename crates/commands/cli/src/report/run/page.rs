@@ -56,6 +56,8 @@ pub(crate) struct Additions<'a> {
     pub(crate) chances: &'a [Chance],
     pub(crate) explanation: Option<&'a Explanation>,
     pub(crate) cluster: Option<&'a ClusterRecording>,
+    /// The address of the report of the gate that has found this run.
+    pub(crate) summary_link: Option<&'a str>,
 }
 
 impl Page<'_> {
@@ -73,20 +75,32 @@ impl Page<'_> {
     }
 
     /// The parts that the report of programs has too. `title` replaces the name of the violated property.
-    pub(super) fn common_parts(&self, chances: &[Chance], title: Option<&str>) -> Vec<(&'static str, String)> {
+    pub(super) fn common_parts(
+        &self,
+        chances: &[Chance],
+        title: Option<&str>,
+        summary_link: Option<&str>,
+    ) -> Vec<(&'static str, String)> {
         let before = |command: &str| format!("Write the reproducer first: <code>{}</code>", Escaped(command));
+        let back = |link: &str| format!(" · <a id=\"summary\" href=\"{}\">all results of the gate</a>", Escaped(link));
         vec![
             ("title", Escaped(self.title(title)).to_string()),
             ("source", Escaped(self.source()).to_string()),
             ("headline", self.headline(title)),
+            ("summary_link", summary_link.map(back).unwrap_or_default()),
+            ("injected_bug", self.injected_bug()),
             ("chances", chance_chart::section(chances, self.outcome)),
             ("before", self.save_command.map(before).unwrap_or_default()),
             ("text_report", Escaped(self.text_report()).to_string()),
         ]
     }
 
-    fn filled(&self, [run, cluster]: [&str; 2], Additions { chances, explanation, .. }: Additions<'_>) -> String {
-        let mut parts = self.common_parts(chances, None);
+    fn filled(
+        &self,
+        [run, cluster]: [&str; 2],
+        Additions { chances, explanation, summary_link, .. }: Additions<'_>,
+    ) -> String {
+        let mut parts = self.common_parts(chances, None, summary_link);
         let end = self.outcome.violation.as_ref().map_or(self.outcome.ended_at, |violation| violation.at);
         parts.extend([
             ("evidence", write_to_string(|page| self.write_evidence(page))),
@@ -111,6 +125,13 @@ impl Page<'_> {
     fn source(&self) -> String {
         let seed = self.run.seed.map_or_else(String::new, |seed| format!(", seed {seed}"));
         format!("{}{seed}", self.run.source)
+    }
+
+    fn injected_bug(&self) -> String {
+        let Some(name) = &self.run.scenario.bug else { return String::new() };
+        let known = self.run.runner.bugs().iter().find(|bug| bug.name == name);
+        let about = known.map(|bug| format!(": {}", Escaped(bug.about))).unwrap_or_default();
+        format!("<p id=\"injected-bug\">Injected bug <b>{}</b>{about}</p>\n", Escaped(name))
     }
 
     fn headline(&self, title: Option<&str>) -> String {
@@ -172,7 +193,8 @@ const STYLE: [&str; 5] =
     [THEME, include_str!("page/page.css"), chance_chart::STYLE, explanation::STYLE, include_str!("page/cluster.css")];
 
 /// The parts of the script, in order.
-const SCRIPT: [&str; 10] = [
+const SCRIPT: [&str; 11] = [
+    include_str!("links.js"),
     include_str!("page/model.js"),
     include_str!("page/labels.js"),
     include_str!("page/messages.js"),

@@ -1,10 +1,12 @@
 //! What the nodes reported about one transaction, as sentences and as a table.
 
+use std::collections::BTreeSet;
+
 use crate::commit::{CommitNode, Fact, Message, Outcome, Txn};
 use crate::narration::{EMPTY, list, table_nodes};
 use seedstorm_base::ids::{NodeId, OpId, Voters};
 use seedstorm_base::time::Time;
-use seedstorm_model::explain::{Delivery, Explanation, RunRecord, StateTable};
+use seedstorm_model::explain::{Explanation, RunRecord, StateTable};
 use seedstorm_model::property::{EventContext, Evidence};
 
 pub(super) struct Transaction {
@@ -13,7 +15,9 @@ pub(super) struct Transaction {
     pub(super) participants: Voters,
     pub(super) began: Time,
     /// The votes, each with `true` for yes. Neither they nor the decisions contain repetitions.
-    votes: Vec<(EventContext, bool)>,
+    votes: Vec<(Time, NodeId, bool)>,
+    /// The participants that have reported a yes vote on their disks. A faulty one may send its vote before that.
+    pub(super) logged_yes: Voters,
     pub(super) decisions: Vec<Decision>,
     pre_committed: Voters,
 }
@@ -21,6 +25,8 @@ pub(super) struct Transaction {
 pub(super) struct Decision {
     at: EventContext,
     pub(super) outcome: Outcome,
+    /// The node from which it had received this decision.
+    told_by: Option<NodeId>,
     /// Whether the node had timed out, and whether it had led the termination protocol, since it last booted.
     has_timed_out: bool,
     leads: bool,
@@ -37,35 +43,43 @@ impl Transaction {
     /// The transaction that the evidence has under this name.
     pub(super) fn named<P: CommitNode>(run: &RunRecord<'_, P>, name: &str) -> Option<Self> {
         run.facts.iter().rev().find_map(|(_, fact)| match fact {
-            Fact::Begun { txn, .. } if run.evidence_is(name, txn) => Self::of(run.facts, *txn),
+            Fact::Begun { txn, .. } if run.evidence_is(name, txn) => Self::of(run, *txn),
             _ => None,
         })
     }
 
-    pub(super) fn of(facts: &[(EventContext, Fact)], txn: Txn) -> Option<Self> {
+    pub(super) fn of<P: CommitNode>(run: &RunRecord<'_, P>, txn: Txn) -> Option<Self> {
+        let facts = run.facts;
         let start = facts.iter().position(|(_, fact)| matches!(*fact, Fact::Begun { txn: it, .. } if it == txn))?;
-        let facts = &facts[start..];
-        let (begun, Fact::Begun { id: request, participants, .. }) = facts[0] else { return None };
-        let (votes, decisions) = (Vec::new(), Vec::new());
-        let mut it =
-            Self { txn, request, participants, began: begun.now, votes, decisions, pre_committed: Voters::NONE };
-        for (place, &(at, ref fact)) in facts.iter().enumerate() {
+        let (begun, Fact::Begun { id: request, participants, .. }) = facts[start] else { return None };
+        let (votes, decisions, logged_yes, pre_committed) = (Vec::new(), Vec::new(), Voters::NONE, Voters::NONE);
+        let mut it = Self { txn, request, participants, began: begun.now, votes, logged_yes, decisions, pre_committed };
+        for (place, &(at, ref fact)) in facts.iter().enumerate().skip(start) {
             match *fact {
-                Fact::Voted { txn: of, yes } if of == txn && !it.has_voted(at.node, yes) => it.votes.push((at, yes)),
-                Fact::Recovered(of) if of == txn && !it.has_voted(at.node, true) => it.votes.push((at, true)),
+                Fact::Voted { txn: of, yes: false } if of == txn => it.votes.push((at.now, at.node, false)),
+                Fact::Voted { txn: of, yes: true } | Fact::Recovered(of) if of == txn => {
+                    it.votes.push((at.now, at.node, true));
+                    it.logged_yes.insert(at.node);
+                }
                 Fact::PreCommitted(of) if of == txn => _ = it.pre_committed.insert(at.node),
                 Fact::Decided { txn: of, outcome } if of == txn && !it.deciders(outcome).contains(&at.node) => {
                     let has_reported = |wanted: Fact| {
-                        facts[..place]
+                        facts[start..place]
                             .iter()
                             .any(|(by, fact)| (by.node, by.life) == (at.node, at.life) && *fact == wanted)
                     };
                     let (has_timed_out, leads) = (has_reported(Fact::TimedOut(txn)), has_reported(Fact::Leads(txn)));
-                    it.decisions.push(Decision { at, outcome, has_timed_out, leads });
+                    let order = run.handled_before(place).rfind(|it| it.message == Message::Decision(txn, outcome));
+                    it.decisions.push(Decision { at, outcome, told_by: order.map(|it| it.from), has_timed_out, leads });
                 }
                 _ => {}
             }
         }
+        let received = run.receipts.iter().filter(|receipt| receipt.message == Message::Vote(txn, true));
+        it.votes.extend(received.map(|receipt| (receipt.at.now, receipt.from, true)));
+        it.votes.sort_by_key(|&(at, ..)| at);
+        let mut known = BTreeSet::new();
+        it.votes.retain(|&(_, node, yes)| known.insert((node, yes)));
         Some(it)
     }
 
@@ -75,7 +89,7 @@ impl Transaction {
     }
 
     pub(super) fn has_voted(&self, node: NodeId, yes: bool) -> bool {
-        self.votes.iter().any(|&(at, vote)| at.node == node && vote == yes)
+        self.votes.iter().any(|&(_, voter, vote)| voter == node && vote == yes)
     }
 
     pub(super) fn deciders(&self, outcome: Outcome) -> Vec<NodeId> {
@@ -105,7 +119,7 @@ impl Transaction {
     }
 
     pub(super) fn add_votes(&self, out: &mut Explanation) {
-        let Some(&(last, _)) = self.votes.last() else { return };
+        let Some(&(last, ..)) = self.votes.last() else { return };
         let mut parts = Vec::new();
         for (yes, word) in [(true, "yes"), (false, "no")] {
             let voters: Vec<NodeId> = self.participants.iter().filter(|&node| self.has_voted(node, yes)).collect();
@@ -113,21 +127,14 @@ impl Transaction {
                 parts.push(format!("{} had voted {word}", list(&voters)));
             }
         }
-        out.event(last.now, &parts.join(", and "));
+        out.event(last, &parts.join(", and "));
     }
 
     /// Adds a decision, and what came before it on its node.
-    pub(super) fn add_decision<P: CommitNode>(
-        &self,
-        run: &RunRecord<'_, P>,
-        decision: &Decision,
-        out: &mut Explanation,
-    ) {
-        let Decision { at: EventContext { now, node, .. }, outcome, has_timed_out, leads } = *decision;
-        let order = Delivery::Arrived(Message::Decision(self.txn, outcome));
-        let told = run.messages.iter().rfind(|it| it.to == node && it.at <= now && it.delivery == order);
-        let how = match told {
-            Some(message) => format!(", as {} had told it", message.from),
+    pub(super) fn add_decision(&self, decision: &Decision, out: &mut Explanation) {
+        let Decision { at: EventContext { now, node, .. }, outcome, told_by, has_timed_out, leads } = *decision;
+        let how = match told_by {
+            Some(sender) => format!(", as {sender} had told it"),
             None if leads => ", as the leader of the termination protocol".to_owned(),
             None if has_timed_out => ", after a timeout".to_owned(),
             None => String::new(),
@@ -142,8 +149,8 @@ impl Transaction {
         for node in table_nodes(&run.violation.evidence.nodes, &mut self.nodes().into_iter()) {
             let role = if node == self.txn.coordinator { "coordinator" } else { "participant" };
             let state = if run.nodes.get(node).is_some() { "up" } else { "down" };
-            let votes = self.votes.iter().filter(|(at, _)| at.node == node);
-            let votes = sequence(votes.map(|&(_, yes)| if yes { "yes" } else { "no" }).collect());
+            let votes = self.votes.iter().filter(|&&(_, voter, _)| voter == node);
+            let votes = sequence(votes.map(|&(.., yes)| if yes { "yes" } else { "no" }).collect());
             let decisions = self.decisions.iter().filter(|it| it.at.node == node).map(|it| verb(it.outcome));
             let pre_commit = self.pre_committed.contains(node).then_some("pre-commit");
             let decisions = sequence(pre_commit.into_iter().chain(decisions).collect());

@@ -6,6 +6,7 @@
 
 use crate::multi_paxos::{Fact, MultiPaxos, MultiPaxosConfig};
 use crate::paxos::Ballot;
+use crate::paxos::check::promise_text;
 use crate::replicated::StateMachine;
 use seedstorm_model::property::{
     ClusterLayout, Evaluation, EventContext, Evidence, NodeId, NodeView, Property, Time, WorldEvent,
@@ -23,7 +24,7 @@ impl BallotsMonotone {
         let before = std::mem::replace(&mut self.promised[node.index()], promised);
         if promised < before {
             let evidence = Evidence::new("an acceptor's promise went back").node(node);
-            return evidence.value("promised", before).value("then", promised).into();
+            return evidence.value("promised", before).text("then", promise_text(promised)).into();
         }
         if promised == before { Evaluation::Skip } else { Evaluation::Held }
     }

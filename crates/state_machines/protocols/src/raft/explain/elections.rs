@@ -9,35 +9,50 @@ use seedstorm_base::time::Time;
 use seedstorm_model::explain::{Explanation, RunRecord};
 use seedstorm_model::property::EventContext;
 
-type Facts = [(EventContext, Fact)];
-
 /// An election that a node won.
 pub(super) struct Election {
     pub(super) at: EventContext,
     pub(super) term: Term,
-    /// The votes that had been cast for it by then, including its own.
+    /// The winner, and the nodes whose votes it had received. If those are unknown, all nodes that had voted for it.
+    voters: Vec<NodeId>,
+    /// Whether the winner is known to have received the votes of all `voters`.
+    is_received: bool,
+    /// When the voters reported their votes.
     votes: Vec<EventContext>,
 }
 
 impl Election {
     /// The last election that matches.
-    pub(super) fn last(facts: &Facts, matches: &dyn Fn(EventContext, Term) -> bool) -> Option<Self> {
-        let (at, term) = facts.iter().rev().find_map(|&(at, fact)| match fact {
-            Fact::Elected { term } if matches(at, term) => Some((at, term)),
+    pub(super) fn last<P: Node>(run: &RunRecord<'_, P>, matches: &dyn Fn(EventContext, Term) -> bool) -> Option<Self> {
+        let (place, at, term) = run.facts.iter().enumerate().rev().find_map(|(place, &(at, fact))| match fact {
+            Fact::Elected { term } if matches(at, term) => Some((place, at, term)),
             _ => None,
         })?;
         let vote = Fact::Voted { term, candidate: at.node };
-        let votes = facts.iter().filter(|(cast, fact)| *fact == vote && cast.now <= at.now);
-        Some(Self { at, term, votes: votes.map(|&(cast, _)| cast).collect() })
-    }
-
-    fn voters(&self) -> Vec<NodeId> {
-        self.votes.iter().map(|vote| vote.node).collect()
+        let cast = run.facts[..place].iter().filter(|(_, fact)| *fact == vote);
+        let mut votes: Vec<EventContext> = cast.map(|&(cast, _)| cast).collect();
+        let received = run.handled_before(place).filter(|it| P::granted_vote(&it.message) == Some(term));
+        let mut voters: Vec<NodeId> = received.map(|it| it.from).collect();
+        let is_received = !voters.is_empty();
+        if is_received {
+            voters.push(at.node);
+            votes.retain(|vote| voters.contains(&vote.node));
+        } else {
+            voters.extend(votes.iter().map(|vote| vote.node));
+        }
+        Some(Self { at, term, voters, is_received, votes })
     }
 
     pub(super) fn add_to(&self, out: &mut Explanation) {
         let Self { at: EventContext { now, node, .. }, term, .. } = *self;
-        out.event(now, &format!("{node} became leader of term {term}, with the votes of {}", list(&self.voters())));
+        let votes = if self.voters == [node] {
+            "with only its own vote".to_owned()
+        } else if self.is_received {
+            format!("with the votes of {}", list(&self.voters))
+        } else {
+            format!("after {} had voted for it", list(&self.voters))
+        };
+        out.event(now, &format!("{node} became leader of term {term}, {votes}"));
     }
 }
 
@@ -67,7 +82,7 @@ pub(super) fn elected_by_quorum<P: Node>(run: &RunRecord<'_, P>, out: &mut Expla
     if let Some((at, _)) = run.facts.iter().rfind(|(at, fact)| at.node == node && *fact == Fact::Campaigned { term }) {
         out.event(at.now, &format!("{node} became a candidate for term {term}"));
     }
-    Election::last(run.facts, &|at, of| at.node == node && of == term)?.add_to(out);
+    Election::last(run, &|at, of| at.node == node && of == term)?.add_to(out);
     let known = run.nodes.get(node)?.state.raft().members;
     // A new leader may change the membership in the turn in which it is elected.
     let previous = known.previous().map(|(_, members)| members).filter(|members| run.evidence_is("members", members));
@@ -76,8 +91,8 @@ pub(super) fn elected_by_quorum<P: Node>(run: &RunRecord<'_, P>, out: &mut Expla
 
 pub(super) fn election_safety<P: Node>(run: &RunRecord<'_, P>, out: &mut Explanation) -> Option<String> {
     let term = number(run, "term")?;
-    let second = Election::last(run.facts, &|_, of| of == term)?;
-    let first = Election::last(run.facts, &|at, of| of == term && at != second.at)?;
+    let second = Election::last(run, &|_, of| of == term)?;
+    let first = Election::last(run, &|at, of| of == term && at != second.at)?;
     first.add_to(out);
     second.add_to(out);
     let [one, other] = [first.at.node, second.at.node];
@@ -87,14 +102,17 @@ pub(super) fn election_safety<P: Node>(run: &RunRecord<'_, P>, out: &mut Explana
             "{one} leads term {term} twice, and may have forgotten entries that it sent the first time."
         ));
     }
-    let both: Vec<NodeId> = first.voters().into_iter().filter(|node| second.voters().contains(node)).collect();
+    let both: Vec<NodeId> = first.voters.iter().copied().filter(|node| second.voters.contains(node)).collect();
+    if both.is_empty() {
+        return Some(format!("Term {term} has two leaders, which were elected by different nodes."));
+    }
     add_crash(out, run.events, &both, first.votes.first()?.now);
     Some(format!("Term {term} has two leaders, and {} voted for both.", list(&both)))
 }
 
 pub(super) fn leader_completeness<P: Node>(run: &RunRecord<'_, P>, out: &mut Explanation) -> Option<String> {
     let (leader, term, commit) = (run.evidence_node(0)?, number(run, "term")?, named_commit(run)?);
-    let election = Election::last(run.facts, &|at, of| at.node == leader && of == term)?;
+    let election = Election::last(run, &|at, of| at.node == leader && of == term)?;
     let Position { term: of, index } = commit.entry;
     add_commit(out, commit);
     election.add_to(out);
@@ -131,7 +149,7 @@ pub(super) fn leader_completeness<P: Node>(run: &RunRecord<'_, P>, out: &mut Exp
             ),
         );
     } else {
-        add_crash(out, run.events, &election.voters(), commit.at.now);
+        add_crash(out, run.events, &election.voters, commit.at.now);
         out.conclusion(&format!("None of these voters has entry {index} of term {of}."));
     }
     Some(match log.term_at(index) {
@@ -145,7 +163,7 @@ pub(super) fn leader_completeness<P: Node>(run: &RunRecord<'_, P>, out: &mut Exp
 pub(super) fn fresh_reads<P: Node>(run: &RunRecord<'_, P>, out: &mut Explanation) -> Option<String> {
     let &(served, Fact::ReadServed { id, applied }) = run.facts.last()? else { return None };
     let (node, commit) = (served.node, named_commit(run)?);
-    let election = Election::last(run.facts, &|at, _| at.node == node);
+    let election = Election::last(run, &|at, _| at.node == node);
     if let Some(election) = &election {
         election.add_to(out);
     }

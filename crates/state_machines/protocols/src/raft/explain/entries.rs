@@ -55,7 +55,7 @@ fn entry_at<P: Node>(run: &RunRecord<'_, P>, node: NodeId, index: Index) -> Opti
 pub(super) fn committed_durable<P: Node>(run: &RunRecord<'_, P>, out: &mut Explanation) -> Option<String> {
     let (commit, lacking) = (named_commit(run)?, &run.violation.evidence.nodes);
     let Position { term, index } = commit.entry;
-    let election = Election::last(run.facts, &|_, of| of == term);
+    let election = Election::last(run, &|_, of| of == term);
     if let Some(election) = &election {
         election.add_to(out);
     }
@@ -75,7 +75,7 @@ pub(super) fn committed_durable<P: Node>(run: &RunRecord<'_, P>, out: &mut Expla
 
 pub(super) fn leader_append_only<P: Node>(run: &RunRecord<'_, P>, out: &mut Explanation) -> Option<String> {
     let node = run.evidence_node(0)?;
-    let election = Election::last(run.facts, &|at, _| at.node == node)?;
+    let election = Election::last(run, &|at, _| at.node == node)?;
     election.add_to(out);
     add_last(out, run.facts, 1, &|at, fact| at.node == node && at.now >= election.at.now && drops_entries(fact));
     Some(format!("{node} still leads term {}, but no longer has the entry that was its last.", election.term))
@@ -83,7 +83,7 @@ pub(super) fn leader_append_only<P: Node>(run: &RunRecord<'_, P>, out: &mut Expl
 
 pub(super) fn log_matching<P: Node>(run: &RunRecord<'_, P>, out: &mut Explanation) -> Option<String> {
     let (node, index, term) = (run.evidence_node(0)?, number(run, "index")?, number(run, "term")?);
-    if let Some(election) = Election::last(run.facts, &|_, of| of == term) {
+    if let Some(election) = Election::last(run, &|_, of| of == term) {
         election.add_to(out);
         add_crash(out, run.events, &[node, election.at.node], election.at.now);
     }
@@ -151,7 +151,7 @@ pub(super) fn one_change_at_a_time<P: Node>(run: &RunRecord<'_, P>, out: &mut Ex
         ));
     };
     let previous = members.previous()?;
-    Election::last(run.facts, &|at, _| at.node == node)?.add_to(out);
+    Election::last(run, &|at, _| at.node == node)?.add_to(out);
     add_change(out, previous);
     add_change(out, (index, members.current()));
     Some(match (run.evidence("term"), run.evidence("last")) {

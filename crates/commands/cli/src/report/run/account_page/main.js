@@ -87,7 +87,7 @@ log.box.addEventListener("keydown", (event) => {
   event.preventDefault();
   choose(log.shown[log.row_of(log.selected + Math.max(step, 0)) + Math.min(step, 0)]);
 });
-window.addEventListener("hashchange", () => {
+listen_to_links(() => {
   follow_address();
   by_id("diagram-section").scrollIntoView({ block: "nearest" });
 });

@@ -5,6 +5,9 @@ const MOST_NODES = 9, MOST_COLUMNS = 24, ALIGNED_CHARS = 8;
 /** The bits of a cell's flags, with their classes and their meanings. */
 const CELL_FLAGS = [["final", "committed or decided"], ["unsynced", "not on the disk"], ["wrong", "a false belief"], ["marked", "part of the violation"]];
 
+/** The view shows a node that restarts at once as down this many nanoseconds before that instant. */
+const BEFORE_RESTART = 0.5;
+
 const CONDITIONS = { not_started: "not started", paused: "paused", down: "down", stopped: "stopped permanently" };
 
 /** Creates an element with these classes and children. Strings become text. */
@@ -25,6 +28,7 @@ class Cluster {
   constructor(run, state, go, { from, subject, parts, nodes, panic }) {
     Object.assign(this, { run, state, go, subject, parts, frames: nodes, panic, columns: new Map(), flags: 0 });
     this.times = nodes.map((frames) => { let at = 0; return frames.map(([since]) => (at += since)); });
+    this.separate_restarts();
     // Messages are known only from the first record after the omitted ones.
     this.from = Math.max(from, run.omitted > 0 ? run.at[run.place.findIndex((place) => place >= run.omitted)] ?? run.end : 0);
     this.network = new Network(run, by_id("network"));
@@ -35,7 +39,28 @@ class Cluster {
     const set = (lane, on) => this.choose(on ? [...this.shown, lane] : this.shown.filter((other) => other !== lane));
     const item = (_, lane) => ({ label: run.lane_name(lane), group: run.lanes[lane].group, get: () => this.shown.includes(lane), set: (on) => set(lane, on) });
     menu(by_id("chosen-nodes"), nodes.map(item), () => this.draw());
-    this.sentences = [...document.querySelectorAll(".explanation li a")].map((link) => ({ link, at: parse_instant(link.hash.slice(3)) }));
+    this.sentences = [...document.querySelectorAll(".explanation li a")].map((link) => {
+      const parts = new URLSearchParams(link.hash.slice(1)), at = parse_instant(parts.get("t"));
+      return { link, at: this.time_of({ at, record: run.crash_at(at, parts.get("crash")) }) };
+    });
+  }
+
+  /** Gives each crash after which a node restarts at once a time of its own, so that the view can show it. */
+  separate_restarts() {
+    this.crash_times = new Map();
+    this.times.forEach((times, lane) => times.forEach((at, frame) => {
+      const record = at === times[frame + 1] ? this.run.crash_at(at, this.run.lanes[lane].id) : -1;
+      if (record >= 0) this.crash_times.set(record, (times[frame] = at - BEFORE_RESTART));
+    }));
+  }
+
+  /** The time that the view shows for a position of the cursor. */
+  time_of({ at, record }) { return this.crash_times.get(record) ?? at; }
+
+  /** The position of the cursor at which the view shows a time. */
+  position_of(time) {
+    for (const [record, at] of this.crash_times) if (at === time) return { record };
+    return { at: Math.floor(time), record: -1 };
   }
 
   /** The nodes of the violation. If there is room, the nodes that they last exchanged messages with follow. */
@@ -75,7 +100,7 @@ class Cluster {
   colour(epoch) { return this.run.term_colours.get(epoch) ?? "var(--down)"; }
 
   draw() {
-    const { run, state: { at } } = this, is_recorded = at >= this.from;
+    const { run, state } = this, at = this.time_of(state), is_recorded = at >= this.from;
     const all = this.frames.flatMap((frames, lane) => (is_recorded && frames.length > 0 ? [this.node_at(lane, at)] : []));
     const [nodes, hidden] = [true, false].map((is_shown) => all.filter(({ lane }) => this.shown.includes(lane) === is_shown));
     const is_violated = run.violation !== null && at >= run.violation.at;
@@ -84,7 +109,7 @@ class Cluster {
     const key = `${is_violated} ${nodes.map(({ lane, frame }) => `${lane}:${frame}`)}`;
     if (key !== this.key) this.draw_table(nodes);
     this.key = key;
-    by_id("traffic").replaceChildren(...this.network.draw(nodes, hidden, at));
+    by_id("traffic").replaceChildren(...this.network.draw(nodes, hidden, state.at));
     const latest = this.sentences.findLast((sentence) => sentence.at <= at)?.at;
     for (const { link, at } of this.sentences) link.parentElement.classList.toggle("current", at === latest);
     const told = this.sentences.filter((sentence) => sentence.at === latest).map(({ link }) => link.textContent).join(" ");

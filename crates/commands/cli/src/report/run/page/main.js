@@ -58,6 +58,7 @@ async function main() {
     states.draw();
     player?.draw();
     by_id("at").textContent = `${format_instant(state.at)}${name ? ` on ${name}` : ""}`;
+    by_id("selected").textContent = state.record >= 0 ? run.describe(state.record) : "";
     by_id("command").textContent = `${run.replay} --until ${format_instant(state.at)}${is_node ? ` --node ${name}` : ""}`;
     const hash = `#t=${format_instant(state.at)}${name ? `&n=${name}` : ""}${state.record >= 0 ? `&r=${run.place[state.record] + 1}` : ""}`;
     // Browsers limit how often a page may change its address.
@@ -123,7 +124,7 @@ async function main() {
     if (Number.isNaN(at)) return false;
     const lane = run.lanes.findIndex(({ id, name }) => [id, name].includes(parts.get("n")));
     const place = Number(parts.get("r") ?? 0) - 1;
-    const record = place >= 0 ? run.place.findIndex((own, i) => own === place && run.at[i] === at) : -1;
+    const record = place >= 0 ? run.place.findIndex((own, i) => own === place && run.at[i] === at) : run.crash_at(at, parts.get("crash"));
     if (at < state.from || at > state.to || state.to - state.from > run.end) show_around(at);
     if (at < state.from || at > state.to) show_window(at - (state.to - state.from) / 2, at + (state.to - state.from) / 2);
     go(record >= 0 ? { record } : { at, record: -1, ...(lane >= 0 ? { lane } : {}) });
@@ -148,13 +149,8 @@ async function main() {
   by_id("zoom-out").addEventListener("click", () => zoom(2));
   past.addEventListener("change", update_past);
   if (!run.violation) past.querySelector("[value=violation]").remove();
-  const copied = async (button, text) => {
-    const before = button.textContent;
-    try { await navigator.clipboard.writeText(text); button.textContent = "copied"; } catch { button.textContent = "not allowed here"; }
-    setTimeout(() => { button.textContent = before; }, 1200);
-  };
-  by_id("copy").addEventListener("click", (event) => copied(event.target, by_id("command").textContent));
-  by_id("link").addEventListener("click", (event) => copied(event.target, location.href));
+  copy_on_click(by_id("copy"), () => by_id("command").textContent);
+  copy_on_click(by_id("link"), () => location.href);
 
   by_id("course-section").hidden = !course.has_content();
   by_id("course-about").textContent = course.about();
@@ -175,7 +171,7 @@ async function main() {
   });
   document.addEventListener("click", (event) => document.querySelectorAll(".menu[open]").forEach((open) => { if (!open.contains(event.target)) open.open = false; }));
   document.addEventListener("keydown", (event) => { if (event.key === "Escape") document.querySelectorAll(".menu[open]").forEach((open) => { open.open = false; }); });
-  window.addEventListener("hashchange", follow_link);
+  listen_to_links(follow_link);
   new ResizeObserver(redraw).observe(canvas);
   matchMedia("(prefers-color-scheme: dark)").addEventListener("change", redraw);
 
@@ -188,6 +184,17 @@ async function main() {
   overview.draw();
   course.draw();
   document.documentElement.dataset.ready = "true";
+}
+
+/** Makes a button copy a text, and say so for a moment. */
+function copy_on_click(button, text) {
+  const label = button.textContent;
+  let timer;
+  button.addEventListener("click", async () => {
+    try { await navigator.clipboard.writeText(text()); button.textContent = "copied"; } catch { button.textContent = "not allowed here"; }
+    clearTimeout(timer);
+    timer = setTimeout(() => { button.textContent = label; }, 1200);
+  });
 }
 
 /** Handles mouse, touch and wheel. */
@@ -237,7 +244,7 @@ function listen(canvas, strip, { diagram, overview, state, run, go, show_window,
   const move = (event) => { const at = overview.time(event.clientX - strip.getBoundingClientRect().left), half = (state.to - state.from) / 2; show_window(at - half, at + half); redraw(); };
   strip.addEventListener("pointerdown", (event) => { strip.setPointerCapture(event.pointerId); drags = true; move(event); });
   strip.addEventListener("pointermove", (event) => { if (drags) move(event); });
-  strip.addEventListener("pointerup", () => { drags = false; });
+  for (const end of ["pointerup", "pointercancel"]) strip.addEventListener(end, () => { drags = false; });
 }
 
 /** A click on the course moves the cursor, and the pointer shows what happened in a slot. */

@@ -175,6 +175,14 @@ class Run {
   detail(i) { return this.text[i] >= 0 ? this.texts[this.text[i]] : ""; }
   lane_name(lane) { return lane >= 0 ? this.lanes[lane].name : ""; }
 
+  /** The record of the crash of a node, such as `n3`, at an instant. Returns -1 if there is none. */
+  crash_at(at, node) {
+    for (let i = this.records_until(at - 1); this.at[i] === at; i++) {
+      if (this.whats[this.what[i]] === "crash" && this.lanes[this.lane[i]]?.id === node) return i;
+    }
+    return -1;
+  }
+
   /** Collects the operations of clients, each from its first attempt to its end. */
   collect_operations() {
     this.operations = [];

@@ -106,6 +106,7 @@ class StatePanel {
   constructor(run, state, go) {
     Object.assign(this, { run, state, go });
     by_id("state-panel").hidden = false;
+    for (const [id, by] of [["previous-state", -1], ["next-state", 1]]) by_id(id).addEventListener("click", () => this.step(by));
     for (const node of run.nodes) {
       const tab = Object.assign(document.createElement("button"), { textContent: run.lane_name(node.lane) });
       tab.setAttribute("role", "tab");
@@ -157,14 +158,21 @@ class StatePanel {
   }
 
   describe(node, change) {
-    const { run, state, go } = this, span = node.span_at(state.at), about = by_id("state-about");
+    const { run, state } = this, span = node.span_at(state.at), about = by_id("state-about");
     const is = span === undefined ? "not started" : span.role === null ? "down" : [span.role, span.epoch > 0 ? `epoch ${span.epoch}` : ""].filter((word) => word).join(", ");
     const since = change >= 0 ? `; unchanged since ${format_instant(node.change_times[change])}` : "";
     const thinned = node.skipped_turns > 0 ? `; the state is large, so it was not recorded after ${count(node.skipped_turns)} ${node.skipped_turns === 1 ? "event" : "events"}; replay the run to see it there` : "";
-    about.textContent = `${run.lane_name(node.lane)} at ${format_instant(state.at)}: ${is || "up"}${since}${thinned} `;
-    const step = (label, to) => { const button = Object.assign(document.createElement("button"), { textContent: label, disabled: to < 0 || to >= node.change_times.length }); button.addEventListener("click", () => go({ at: node.change_times[to], lane: node.lane, record: -1 })); about.append(button, " "); };
-    step("◂ previous change", change - 1);
-    step("next change ▸", change + 1);
+    about.textContent = `${run.lane_name(node.lane)} at ${format_instant(state.at)}: ${is || "up"}${since}${thinned}`;
+    // A button that is really disabled would lose the keyboard's focus.
+    by_id("previous-state").ariaDisabled = change < 1;
+    by_id("next-state").ariaDisabled = change + 1 >= node.change_times.length;
+  }
+
+  /** Goes to the previous or next instant at which the state of the shown node changes. */
+  step(by) {
+    const node = this.run.node_of_lane.get(this.shown), times = node.change_times, now = times[node.change_at(this.state.at)] ?? -1;
+    const at = by > 0 ? times[count_until(times, now)] : times[count_until(times, now - 1) - 1];
+    if (at !== undefined) this.go({ at, lane: node.lane, record: -1 });
   }
 }
 
@@ -228,6 +236,8 @@ class EventsPanel {
     const visible = top >= box.scrollTop && top + this.ROW <= box.scrollTop + box.clientHeight;
     if (!visible || always) box.scrollTop = Math.max(0, top - box.clientHeight / 2);
     this.fill();
+    const { run } = this, record = this.list[place];
+    by_id("event-text").textContent = record === undefined ? "" : `${format_instant(run.at[record])}  ${run.lane_name(run.lane[record])}\n${run.describe(record)}`;
   }
 
   fill() {

@@ -39,12 +39,12 @@ class Player {
     this.cluster.draw();
   }
 
-  jump(at) { this.go({ at: Math.max(this.cluster.from, at), record: -1 }); }
+  jump(at) { this.go(this.cluster.position_of(Math.max(this.cluster.from, at))); }
 
   /** Goes to the previous or next instant with an event, or with a change of a node. */
   step(by, to_change = false) {
-    const times = to_change ? this.cluster.change_times() : this.run.at, { at } = this.state;
-    this.jump(by > 0 ? times[count_until(times, at)] ?? this.run.end : times[count_until(times, at - 1) - 1] ?? 0);
+    const times = to_change ? this.cluster.change_times() : this.run.at, at = this.cluster.time_of(this.state);
+    this.jump(by > 0 ? times[count_until(times, at)] ?? this.run.end : times[count_until(times, at - BEFORE_RESTART) - 1] ?? 0);
   }
 
   /** Stops playing. Any other move of the cursor does this too. */
@@ -55,10 +55,11 @@ class Player {
 
   /** Plays from step to step. It stops at the violation or at the end, and starts over if the cursor is there. */
   toggle() {
-    if (this.is_playing) return this.jump(this.state.at);
+    if (this.is_playing) return this.jump(this.cluster.time_of(this.state));
     const { state, run, cluster } = this, { steps, rest } = this.steps();
     const stops = [run.violation?.at, run.end].filter((stop) => stop >= cluster.from);
-    let at = stops.includes(state.at) || state.at < cluster.from ? cluster.from - 1 : state.at;
+    let at = cluster.time_of(state);
+    if (stops.includes(at) || at < cluster.from) at = cluster.from - 1;
     let [last, waits] = [performance.now(), 0];
     const end = stops.find((stop) => stop > at) ?? run.end;
     const advance = (now) => {
@@ -71,7 +72,7 @@ class Player {
         at = Math.min(step ?? end, this.later(Math.max(cluster.from, at), flights));
         if (at >= end) return this.jump(end);
         if (at === step) waits = rest;
-        this.go({ at: Math.floor(at), record: -1, is_played: true });
+        this.go({ ...cluster.position_of(at), is_played: true });
       }
       this.frame = requestAnimationFrame(advance);
     };
