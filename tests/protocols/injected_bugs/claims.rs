@@ -266,11 +266,20 @@ fn a_duel_is_told_as_one() {
     let run = Run::of(profile, profile.scenario, "duel", 3).unwrap();
     sentence(&run, "The proposers n0, n1, n2 and n3 kept outbidding each other");
     assert_eq!(run.story_objections(), [""; 0]);
+    // These proposers outbid each other too, but they fail because they have no value to propose.
+    let run = Run::of(profile, profile.scenario, "ignore-accepted", 14).unwrap();
+    sentence(&run, "n1 does not know the decision");
+}
+
+#[test]
+fn a_promise_that_a_crash_interrupts_is_not_told() {
+    let profile = &super::paxos::PROFILE;
+    assert_true(profile, profile.scenario, "ack-before-sync", 23);
 }
 
 #[test]
 fn a_node_that_resumes_has_not_read_the_heartbeats_that_wait() {
     let profile = &super::heartbeat::PAUSES;
     let run = Run::of(profile, profile.scenario, "own-pause", 3).unwrap();
-    sentence(&run, "n4 suspected that n0 was down; it had not yet read");
+    sentence(&run, "n4 suspected that n0 was down; it had not yet read that heartbeat");
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use seedstorm::sim::RecordKind;
 
-use super::{ARGUMENT, Claim, Rule};
+use super::{ARGUMENT, Claim, Rule, is_fact};
 
 pub(super) const RULES: &[Rule] = &[
     ("the coordinator NODE began transaction NAME", |it| {
@@ -47,7 +47,9 @@ pub(super) const RULES: &[Rule] = &[
         facts.iter().all(|fact| it.reporters(fact).is_empty())
     }),
     ("NODE (did not learn|does not know) the outcome", |it| {
-        !it.reporters(&format!("Decided {{ txn: {},", transaction(it))).contains(&it.words[1])
+        let own = it.past().iter().rev().filter(|record| record.on == it.words[1]);
+        let decision = format!("Decided {{ txn: {},", transaction(it));
+        !own.take_while(|record| record.what != RecordKind::Boot).any(|record| is_fact(record, &decision))
     }),
     ("^The run has these dependencies.*|^No serial order of the committed transactions", ARGUMENT),
     ("the committed transfers add up|(After the|The) committed transactions", ARGUMENT),

@@ -13,12 +13,14 @@ pub(super) const RULES: &[Rule] = &[
         arrival.is_some_and(|arrival| condition(it, &it.words[1], arrival.at) == Condition::Paused)
     }),
     ("NODE trusted NODE again", |it| it.reports(&it.words[1], &format!("Trusted({})", &it.words[2]))),
-    ("NODE still suspected NODE", |it| suspects(it, &it.words[1], &it.words[2])),
-    ("NODE still trusted NODE", |it| !suspects(it, &it.words[1], &it.words[2])),
+    ("NODE still suspected NODE", |it| suspects(it.past(), &it.words[1], &it.words[2])),
+    ("NODE still trusted NODE, which", |it| !suspects(it.past(), &it.words[1], &it.words[2])),
+    ("NODE still trusted NODE after that", |it| {
+        [before_end(it), it.past()].iter().any(|records| !suspects(records, &it.words[1], &it.words[2]))
+    }),
     ("the latest sign of life from NODE reached NODE", |it| {
-        let before_end = &it.run.trace[..it.run.trace.partition_point(|record| record.at < it.run.end)];
         let is_last = |records| last_arrival(records, &it.words[1], &it.words[2]).is_some_and(|last| last.at == it.at);
-        is_last(before_end) || is_last(&it.run.trace)
+        is_last(before_end(it)) || is_last(&it.run.trace)
     }),
     ("NODE was paused until", |it| condition(it, &it.words[1], it.at) == Condition::Paused),
     ("NODE(?:, which)? had been running", |it| condition(it, &it.words[1], it.at) == Condition::Up),
@@ -31,6 +33,11 @@ pub(super) const RULES: &[Rule] = &[
     ("NODE counted NODE as a member that suspects", |it| it.reports(&it.words[1], "Confirmed")),
     ("had not suspected that incarnation first|^Every monitored node that never crashed.*", ARGUMENT),
 ];
+
+/// The records before the instant of the violation.
+fn before_end<'a>(it: &Claim<'a>) -> &'a [Record] {
+    &it.run.trace[..it.run.trace.partition_point(|record| record.at < it.run.end)]
+}
 
 fn condition(it: &Claim<'_>, node: &str, at: Time) -> Condition {
     let Run { runner, scenario, plan, .. } = it.run;
@@ -48,9 +55,9 @@ fn last_arrival<'a>(records: &'a [Record], peer: &str, monitor: &str) -> Option<
 }
 
 /// Whether a monitor's last report about a peer since its boot is a suspicion.
-fn suspects(it: &Claim<'_>, monitor: &str, peer: &str) -> bool {
+fn suspects(records: &[Record], monitor: &str, peer: &str) -> bool {
     let (suspected, trusted) = (format!("Suspected({peer})"), format!("Trusted({peer})"));
-    let mut own = it.past().iter().filter(|record| record.on == monitor);
+    let mut own = records.iter().filter(|record| record.on == monitor);
     let last = own.rfind(|it| it.what == RecordKind::Boot || is_fact(it, &suspected) || is_fact(it, &trusted));
     last.is_some_and(|record| is_fact(record, &suspected))
 }

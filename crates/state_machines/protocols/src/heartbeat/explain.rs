@@ -191,11 +191,15 @@ fn strong_accuracy(run: &Run<'_>, pair: Pair, out: &mut Explanation) -> String {
     add_pause(out, run.events, monitor, since);
     add_crash(out, run.events, &[monitor], since);
     add_drops(out, run, monitor, &[peer], since);
-    let is_unread = last_heard(run, pair).is_some_and(|(arrived, message)| {
+    let is_unread = |&(arrived, message): &(Time, &Message)| {
         let mut since = run.receipts.iter().rev().take_while(|it| it.at.now >= arrived);
         !since.any(|it| (it.from, it.at.node) == (peer, monitor) && it.message == *message)
-    });
-    let unread = if is_unread { "; it had not yet read that sign of life" } else { "" };
+    };
+    let unread = match last_heard(run, pair).filter(is_unread) {
+        Some((_, Message::Beat(_))) => "; it had not yet read that heartbeat",
+        Some(_) => "; it had not yet read that message",
+        None => "",
+    };
     out.event(now, &format!("{monitor} suspected that {peer} was down{unread}"));
     match condition(run, peer) {
         (state, Time::ZERO) => format!("But {peer} had been {state} from the start."),

@@ -1,7 +1,10 @@
 //! Explains violations of the properties of Paxos, by who promised, proposed and accepted what.
 
+use std::cmp::Reverse;
+
 use super::{Ballot, Fact, Message, Paxos, Proposal, Value};
 use crate::narration::{EMPTY, add_crash, add_first_crash, cluster_rows, conclude, list, role};
+use seedstorm_base::digits::count;
 use seedstorm_base::ids::{NodeId, Voters};
 use seedstorm_base::time::Time;
 use seedstorm_base::vec_map::VecMap;
@@ -40,7 +43,8 @@ pub(super) fn duel(run: &Run<'_>) -> Option<Explanation> {
     let defeats: Vec<_> = defeats.collect();
     let middle = Time(healed.0.midpoint(run.violation.at.0));
     let late_defeats = |node: NodeId| defeats.iter().filter(|(at, _)| at.node == node && at.now >= middle).count();
-    let duellists: Vec<NodeId> = run.config.acceptors.iter().filter(|&it| late_defeats(it) >= MIN_DEFEATS).collect();
+    let is_duellist = |&node: &NodeId| late_defeats(node) >= MIN_DEFEATS && !has_wasted_ballot(run, node);
+    let duellists: Vec<NodeId> = run.config.acceptors.iter().filter(is_duellist).collect();
     if duellists.len() < 2 {
         return None;
     }
@@ -58,7 +62,7 @@ pub(super) fn duel(run: &Run<'_>) -> Option<Explanation> {
     out.conclusion(&format!(
         "The proposers {} kept outbidding each other: {} ballots were given up after the faults stopped.",
         list(&duellists),
-        defeats.len()
+        count(defeats.len() as u64)
     ));
     if !run.facts.iter().any(|(_, fact)| matches!(fact, Fact::Learned(_))) {
         out.conclusion(
@@ -67,6 +71,19 @@ pub(super) fn duel(run: &Run<'_>) -> Option<Explanation> {
     }
     out.set_table(table(run));
     Some(out)
+}
+
+/// Whether a node had enough promises for the last ballot that it gave up, but proposed nothing. Then it was not the
+/// higher ballot that stopped it.
+fn has_wasted_ballot(run: &Run<'_>, node: NodeId) -> bool {
+    let defeat = run.facts.iter().rposition(|(at, fact)| at.node == node && matches!(fact, Fact::Outbid(_)));
+    let Some(place) = defeat else { return false };
+    let last_step = run.facts[..place]
+        .iter()
+        .rfind(|(at, fact)| at.node == node && matches!(fact, Fact::Prepared(_) | Fact::Proposed(_)));
+    let Some(&(_, Fact::Prepared(ballot))) = last_step else { return false };
+    let promises = run.handled_before(place).filter(|it| matches!(it.message, Message::Promise(of, _) if of == ballot));
+    promises.map(|it| it.from).chain([node]).collect::<Voters>().len() >= run.config.acceptors.majority()
 }
 
 fn table(run: &Run<'_>) -> StateTable {
@@ -162,16 +179,18 @@ fn most_accepted(run: &Run<'_>, proposals: impl Iterator<Item = (usize, Proposal
     proposals.max_by_key(|(_, it)| (accepted_by.get(it).map_or(0, |nodes| nodes.len()), it.ballot))
 }
 
-/// When a node first promised a ballot that matches, and how many facts had been reported by then. It promises a ballot
-/// when it begins it, or when it handles a request of that ballot, unless it knows the decision.
+/// When a node promised a ballot that matches, and how many facts had been reported by then. It promises a ballot when
+/// it begins it, or when it handles a request of that ballot, unless it knows the decision.
 fn promise(run: &Run<'_>, node: NodeId, matches: &dyn Fn(Ballot) -> bool) -> Option<(Time, usize)> {
     let own = run.facts.iter().enumerate().filter(|(_, (at, _))| at.node == node);
     let begun = own.clone().find(|(_, (_, fact))| matches!(*fact, Fact::Prepared(ballot) if matches(ballot)));
-    let asked = run.receipts.iter().filter(|it| it.at.node == node).find(|it| {
+    let requests = run.receipts.iter().filter(|it| it.at.node == node).filter(|it| {
         let (Message::Prepare(ballot) | Message::Accept(Proposal { ballot, .. })) = it.message else { return false };
         let mut earlier = own.clone().take_while(|&(place, _)| place < it.facts_before);
         matches(ballot) && !earlier.any(|(_, (at, fact))| at.life == it.at.life && matches!(fact, Fact::Learned(_)))
     });
+    // A crash may have interrupted the promise, so the first request since the latest boot counts.
+    let asked = requests.min_by_key(|it| Reverse(it.at.life));
     begun.map(|(place, (at, _))| (at.now, place)).or(asked.map(|it| (it.at.now, it.facts_before)))
 }
 
@@ -241,18 +260,18 @@ fn add_unreported_acceptance(run: &Run<'_>, proposal: Proposal, higher: Ballot, 
         let Some((place, (promised, facts_before))) = place.zip(promise(run, node, &|it| it == higher)) else {
             continue;
         };
+        let is_silent = |it: &Receipt<Message>| {
+            it.from == node && matches!(it.message, Message::Promise(of, last) if of == higher && last < Some(proposal))
+        };
+        let was_counted = run.receipts.iter().any(is_silent);
         // The fact alone does not say when: a node also reports an earlier acceptance when it boots.
-        let is_request = |it: &Receipt<Message>| it.message == Message::Accept(proposal);
-        let is_later = run.handled_before(place).any(|it| is_request(it) && it.at.now >= promised);
-        if is_later && facts_before <= place {
+        let is_late = |it: &Receipt<Message>| it.message == Message::Accept(proposal) && it.at.now >= promised;
+        if (was_counted || node == higher.proposer) && facts_before <= place && run.handled_before(place).any(is_late) {
             return out.conclusion(&format!(
                 "{node} had promised {higher:?}, but then accepted in the lower ballot {ballot:?}."
             ));
         }
-        let is_silent = |it: &Receipt<Message>| {
-            it.from == node && matches!(it.message, Message::Promise(of, last) if of == higher && last < Some(proposal))
-        };
-        if place < facts_before && run.receipts.iter().any(is_silent) {
+        if was_counted && place < facts_before {
             add_first_crash(out, run.events, node, run.facts[place].0.now);
             return out.conclusion(&format!(
                 "{node} accepted in ballot {ballot:?}, but its promise for {higher:?} did not report that."

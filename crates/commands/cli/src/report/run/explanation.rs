@@ -79,10 +79,12 @@ pub(in crate::report) fn html(explanation: &Explanation, violated_at: Option<Tim
     if let Some(table) = explanation.table() {
         html += &format!("<figure><figcaption>{}</figcaption>\n<div><table>\n<tr>", Escaped(&table.title));
         html.extend(table.columns.iter().map(|name| format!("<th scope=\"col\">{}", Escaped(name))));
+        let longest = |column: usize| table.rows.iter().filter_map(|row| Some(row.get(column)?.chars().count())).max();
+        let widths: Vec<usize> = (0..table.columns.len()).map(|column| longest(column).unwrap_or(0)).collect();
         for row in &table.rows {
             html += "\n<tr>";
-            for (name, cell) in table.columns.iter().zip(cells(table, row)) {
-                html += &format!("<td data-label=\"{}\">{}", Escaped(name), Escaped(cell));
+            for ((name, width), cell) in table.columns.iter().zip(&widths).zip(cells(table, row)) {
+                html += &format!("<td style=\"--chars: {width}\" data-label=\"{}\">{}", Escaped(name), Escaped(cell));
             }
         }
         html += "\n</table></div></figure>\n";
