@@ -54,7 +54,7 @@ const COMMON: &[Rule] = &[
 static RULES: LazyLock<Vec<(&str, Regex, fn(&Claim<'_>) -> bool)>> = LazyLock::new(|| {
     let compiled = |pattern: &str| {
         let pattern = pattern.replace("NODES", r"\b(n\d+(?:(?:, | and )n\d+)*)").replace("NODE", r"\b(n\d+)");
-        Regex::new(&pattern.replace("NUMBER", r"(\d+)").replace("NAME", r"([\w#.]*\w)")).unwrap()
+        Regex::new(&pattern.replace("NUMBER", r"(\d+(?:,\d{3})*)").replace("NAME", r"([\w#.]*\w)")).unwrap()
     };
     let own = PROTOCOLS.into_iter().zip([heartbeat::RULES, paxos::RULES, raft::RULES, commit::RULES]);
     let all = own.flat_map(|(protocol, rules)| rules.iter().chain(COMMON).map(move |rule| (protocol, rule)));
@@ -121,7 +121,7 @@ struct Claim<'a> {
 
 impl Claim<'_> {
     fn number(&self, word: usize) -> u64 {
-        self.words[word].parse().unwrap()
+        self.words[word].replace(',', "").parse().unwrap()
     }
 
     fn nodes(&self, word: usize) -> BTreeSet<&str> {
