@@ -47,7 +47,8 @@ pub(super) const RULES: &[Rule] = &[
         facts.iter().all(|fact| it.reporters(fact).is_empty())
     }),
     ("NODE (did not learn|does not know) the outcome", |it| {
-        let own = it.past().iter().rev().filter(|record| record.on == it.words[1]);
+        // The trace goes on after the violation until the end of its instant.
+        let own = it.past().iter().rev().filter(|record| record.on == it.words[1] && record.at < it.at);
         let decision = format!("Decided {{ txn: {},", transaction(it));
         !own.take_while(|record| record.what != RecordKind::Boot).any(|record| is_fact(record, &decision))
     }),

@@ -6,7 +6,11 @@ use super::{ARGUMENT, Claim, Rule, is_fact};
 
 pub(super) const RULES: &[Rule] = &[
     ("NODE began ballot NAME", |it| it.reports(&it.words[1], &format!("Prepared({})", &it.words[2]))),
-    ("NODE promised to reject ballots below NAME", |it| it.shown(&it.words[1], "promised") == [&it.words[2]]),
+    ("NODE promised to reject ballots below NAME", |it| {
+        // A node that was busy may go on to a higher promise at the same instant.
+        let has_sent = promise(it, &it.words[2]).is_some_and(|place| it.past()[place].at == it.at);
+        has_sent || it.shown(&it.words[1], "promised") == [&it.words[2]]
+    }),
     ("NODE now remembers no promise", |it| it.shown(&it.words[1], "promised").is_empty()),
     ("NODE now remembers only its promise for NAME", |it| it.shown(&it.words[1], "promised") == [&it.words[2]]),
     ("NODE proposed value NAME in ballot NAME, with promises from NODES", |it| {
