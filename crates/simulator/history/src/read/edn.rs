@@ -4,6 +4,7 @@
 //! not distinguish their values by tags.
 
 mod atom;
+mod number;
 #[cfg(test)]
 mod tests;
 

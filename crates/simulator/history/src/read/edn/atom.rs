@@ -4,6 +4,7 @@ use std::io::BufRead;
 use std::str;
 use std::sync::Arc;
 
+use super::number::{Number, number};
 use super::{ReadError, Reader};
 use crate::Value;
 use crate::read::event_draft::Field;
@@ -74,7 +75,7 @@ impl<R: BufRead> Reader<R> {
             },
             [b'0'..=b'9', ..] | [b'+' | b'-', b'0'..=b'9' | b'+' | b'-', ..] => match number(token) {
                 Some(Number::Whole(value)) => Ok(Value::Int(value)),
-                Some(Number::Written(digits)) => Ok(Value::Text(names.share(digits))),
+                Some(Number::Written(digits)) => Ok(Value::Text(names.share(&digits))),
                 None => Err(format!("`{}` is not a number", shown(token))),
             },
             _ if is_name(token) => Ok(Value::Text(names.share(token))),
@@ -252,45 +253,4 @@ impl<R: BufRead> Reader<R> {
 /// The beginning of a token, short enough for a message.
 fn shown(token: &str) -> String {
     token.chars().take(40).collect()
-}
-
-enum Number<'a> {
-    Whole(i64),
-    /// A number that is not whole or does not fit into 64 bits.
-    Written(&'a str),
-}
-
-/// Parses an EDN number or a Clojure ratio.
-fn number(token: &str) -> Option<Number<'_>> {
-    let unsigned = token.strip_prefix(['+', '-']).unwrap_or(token);
-    let digits = |text: &str| text.bytes().take_while(u8::is_ascii_digit).count();
-    let (whole, rest) = unsigned.split_at(digits(unsigned));
-    if whole.is_empty() || whole.len() > 1 && whole.starts_with('0') {
-        return None;
-    }
-    let written = token.strip_prefix('+').unwrap_or(token);
-    if matches!(rest, "" | "N") {
-        let written = written.strip_suffix('N').unwrap_or(written);
-        return Some(written.parse().map_or(Number::Written(written), Number::Whole));
-    }
-    if let Some(below) = rest.strip_prefix('/') {
-        let ratio = !below.is_empty() && digits(below) == below.len();
-        return ratio.then_some(Number::Written(written));
-    }
-    let rest = match rest.strip_prefix('.') {
-        Some(fraction) => &fraction[digits(fraction)..],
-        None => rest,
-    };
-    let rest = match rest.strip_prefix(['e', 'E']) {
-        Some(exponent) => {
-            let exponent = exponent.strip_prefix(['+', '-']).unwrap_or(exponent);
-            let length = digits(exponent);
-            if length == 0 {
-                return None;
-            }
-            &exponent[length..]
-        }
-        None => rest,
-    };
-    matches!(rest, "" | "M").then_some(Number::Written(written))
 }

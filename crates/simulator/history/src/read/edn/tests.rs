@@ -35,7 +35,8 @@ fn lists_of_integers_are_read_however_they_are_written() {
     is("[7 #_8 9]", &numbers([7, 9]));
     is("[9223372036854775807]", &numbers([i64::MAX]));
     is("[1 9223372036854775808]", &Value::List(vec![Value::Int(1), text("9223372036854775808")]));
-    fails("[1 01]", "column 4: `01` is not a number");
+    is("[1 010 0x10 2]", &numbers([1, 8, 16, 2]));
+    fails("[1 08]", "column 4: `08` is not a number");
     fails("(1 2]", "column 5: expected `)`, found `]`");
     for size in 1..8 {
         let mut reader = Reader::new(BufReader::with_capacity(size, "[12 345 [6 7] 89]".as_bytes()));
@@ -70,10 +71,30 @@ fn numbers_keep_all_their_digits() {
     for float in ["1.5", "-0.0", "1.", "1e9", "2.5E-3", "3.0M", "7M", "1/2", "##Inf", "##-Inf", "##NaN"] {
         is(float, &text(float));
     }
-    for wrong in ["012", "1x", "1.5.2", "1e", "0x1f", "1/", "--1", "1NN"] {
+    for wrong in ["018", "1x", "1.5.2", "1e", "1/", "--1", "1NN"] {
         fails(wrong, &format!("column 1: `{wrong}` is not a number"));
     }
     fails("##Nan", "column 2: `##Nan` is not a number (known: ##Inf, ##-Inf, ##NaN)");
+}
+
+#[test]
+fn a_number_has_one_value_in_all_notations_of_clojure() {
+    for written in ["0x1f", "0X1F", "+0x001fN", "037", "037N", "2r11111", "16R1f", "36rV", "62/2", "031/01"] {
+        is(written, &Value::Int(31));
+    }
+    for (written, value) in [("-0x1e", -30), ("-017", -15), ("-3r12", -5), ("00", 0), ("36rN", 23), ("-0/7", 0)] {
+        is(written, &Value::Int(value));
+    }
+    is("-0x8000000000000000", &Value::Int(i64::MIN));
+    is("0xffffffffffffffff", &text("18446744073709551615"));
+    is("-0x100000000000000000000000000000000", &text("-340282366920938463463374607431768211456"));
+    for (written, value) in [("-6/4", "-3/2"), ("01.5", "1.5"), ("-00.5", "-0.5"), ("09M", "9M"), ("00e1", "0e1")] {
+        is(written, &text(value));
+    }
+    let too_long = format!("0x{}", "f".repeat(100_000));
+    for wrong in ["0x", "0xg", "0x-1", "0x1.8", "2r2", "2r1N", "1r0", "37r1", "02r1", "2r", "1/0", "1/-2", &too_long] {
+        fails(wrong, &format!("column 1: `{wrong:.40}` is not a number"));
+    }
 }
 
 #[test]
