@@ -248,3 +248,27 @@ fn transactions_read_what_is_committed_if_and_only_if_earlier_states_explain_the
     }
     assert!(committed > 500 && not > 200 && torn > 100, "{committed} {not} {torn}");
 }
+
+#[test]
+fn uncommitted_reads_may_contain_elements_that_are_rolled_back() {
+    let names = |lines: &[Line<'_>], level| {
+        let result = list_append_at(&operations(&edn(lines)), level).unwrap();
+        assert!(result.is_whole);
+        result.anomalies.iter().map(|anomaly| anomaly.name).collect::<Vec<_>>()
+    };
+    for end in ["fail", "info", "none"] {
+        let dirty = [(end, "[:append x 1]"), ("ok", "[:r x [1]]"), ("ok", "[:append x 2]"), ("ok", "[:r x [2]]")];
+        assert_eq!(names(&dirty, Level::ReadUncommitted), [""; 0], "{end}");
+        assert!(names(&dirty, Level::ReadCommitted).contains(&"incompatible-order"), "{end}");
+    }
+    let with_dirty_element = |lines: &[Line<'_>]| {
+        let first = [("fail", "[:append x 9]"), ("ok", "[:append x 1] [:append y 1]")];
+        let second = [("ok", "[:append x 2] [:append y 2]"), ("ok", "[:r x [1 9]]")];
+        names(&[&first, &second, lines].concat(), Level::ReadUncommitted)
+    };
+    assert_eq!(with_dirty_element(&[("ok", "[:r x [1 2]] [:r y [1 2]]")]), [""; 0]);
+    assert_eq!(with_dirty_element(&[("ok", "[:r x [1 2]] [:r y [2 1]]")]), ["G0"]);
+    assert_eq!(with_dirty_element(&[("ok", "[:r x [2 1]]")]), ["incompatible-order"]);
+    assert_eq!(with_dirty_element(&[("ok", "[:r x [1 9 9]]")]), ["duplicate-elements"]);
+    assert_eq!(with_dirty_element(&[("ok", "[:r x [1 7]]")]), ["garbage-read"]);
+}
