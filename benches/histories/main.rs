@@ -1,5 +1,5 @@
-//! Measures how fast histories are checked: recorded ones compared with Porcupine, one of a million operations,
-//! transactions, and those of simulated runs compared with the duration of the run.
+//! Measures how fast histories are checked: recorded ones compared with Porcupine, one of a million operations, those
+//! with timed-out writes, transactions, and those of simulated runs compared with the duration of the run.
 //!
 //! `cargo bench --bench histories` prints all of it. Porcupine's times are constants, measured once on a machine with
 //! two cores, in one thread, without parsing. The ratio is meaningful only on such a machine. Our times are medians of
@@ -9,6 +9,7 @@ mod memory;
 mod million;
 mod recorded;
 mod runs;
+mod timeouts;
 mod transactions;
 
 use std::time::{Duration, Instant};
@@ -34,6 +35,9 @@ fn main() {
     }
     if on("million") {
         million::report();
+    }
+    if on("timeouts") {
+        timeouts::report();
     }
     if on("transactions") {
         transactions::report();

@@ -5,6 +5,7 @@ mod lists;
 mod mutated;
 mod random;
 mod recorded;
+mod timeouts;
 mod unsaid;
 mod workloads;
 

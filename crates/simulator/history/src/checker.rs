@@ -23,7 +23,7 @@ use std::fmt;
 use std::str::FromStr;
 use std::sync::atomic::Ordering;
 
-use super::linearizability::{Call, Interner, Limits, SearchStats, Verdict, check};
+use super::linearizability::{Call, Interner, Limits, SearchStats, Verdict, check, check_unpruned};
 use super::{ReadError, Value};
 pub use anomaly::Anomaly;
 pub(crate) use begun::{Begin, Begun, with_model};
@@ -242,8 +242,21 @@ pub fn check_objects(
     operations: &[Operation],
     limits: Limits<'_>,
 ) -> Result<CheckResult, ReadError> {
-    with_model!(kind, M => check_by_key::<M>(initial, operations, limits))
+    with_model!(kind, M => check_by_key::<M>(initial, operations, limits, check))
 }
+
+/// As [`check_objects`], but the search tries every operation with an unknown outcome at every point.
+pub(crate) fn check_objects_unpruned(
+    initial: &Initial,
+    kind: ObjectModel,
+    operations: &[Operation],
+    limits: Limits<'_>,
+) -> Result<CheckResult, ReadError> {
+    with_model!(kind, M => check_by_key::<M>(initial, operations, limits, check_unpruned))
+}
+
+/// A search over the calls on one key.
+type KeyCheck<M, O> = fn(&Begun<M>, &[Call<O>], Limits<'_>) -> (Verdict, SearchStats);
 
 /// Maximum number of steps per key in the first pass over all keys.
 const FIRST_PASS_STEPS: u64 = 1 << 16;
@@ -276,6 +289,7 @@ fn check_by_key<M: Begin>(
     initial: &Initial,
     operations: &[Operation],
     limits: Limits<'_>,
+    check: KeyCheck<M, M::Op>,
 ) -> Result<CheckResult, ReadError> {
     let mut left = partition_by_key::<M>(operations)?;
     let mut result = CheckResult {

@@ -23,7 +23,7 @@ use serde::Serialize;
 
 use super::ReadError;
 use super::checker::{Begin, CheckResult, FromHistory, Initial, ObjectModel, Operation, initial_from, with_model};
-use super::linearizability::{Call, Limits, Verdict, check};
+use super::linearizability::{Call, Limits, Verdict, find_order};
 pub use describe::{Describe, label};
 pub use order::{KeyOrder, orders};
 pub use possible::{Possible, Step};
@@ -66,8 +66,17 @@ impl<'a> SearchBudget<'a> {
         self.steps = self.steps.saturating_sub(steps);
     }
 
+    /// Lets `search` use at most half of the remaining steps.
+    fn with_half<T>(&mut self, search: impl FnOnce(&mut Self) -> T) -> T {
+        let reserved = self.steps / 2;
+        self.steps -= reserved;
+        let found = search(self);
+        self.steps += reserved;
+        found
+    }
+
     fn check<M: FromHistory>(&mut self, model: &M, calls: &[Call<M::Op>]) -> Verdict {
-        let (verdict, cost) = check(model, calls, self.limits());
+        let (verdict, _, cost) = find_order(model, calls, self.limits());
         // Setting up a search takes time, too.
         self.spend(cost.steps + calls.len() as u64);
         verdict
@@ -121,7 +130,11 @@ fn explain_with_model<M: Describe>(
         let Operation { invoked, returned, .. } = operations[place];
         all.extend(model.interpret(&operations[place])?.map(|op| (place, Call { op, invoked, returned })));
     }
-    let (until, is_first) = first_illegal_return(model, &all, &mut budget);
+    let suspect = match &result.verdict {
+        Verdict::Illegal(found) => all.get(found.call).and_then(|(_, call)| call.returned),
+        _ => None,
+    };
+    let (until, is_first) = first_illegal_return(model, &all, suspect, &mut budget);
     let beginning = history_up_to(&all, until);
     let of_culprit = |(_, call): &(usize, Call<M::Op>)| call.returned == Some(until);
     let culprit = beginning.iter().position(of_culprit).unwrap_or(0);
@@ -153,18 +166,21 @@ fn history_up_to<O: Clone>(all: &[(usize, Call<O>)], until: u64) -> IndexedCalls
 }
 
 /// Finds the first return up to which these calls, which are not linearizable, are not. Also returns whether it is
-/// known to be the first.
+/// known to be the first. It is usually `suspect`, the return that the check could not get past.
 fn first_illegal_return<M: Describe>(
     model: &M,
     all: &[(usize, Call<M::Op>)],
+    suspect: Option<u64>,
     budget: &mut SearchBudget<'_>,
 ) -> (u64, bool) {
     let mut returns: Vec<u64> = all.iter().filter_map(|(_, call)| call.returned).collect();
     returns.sort_unstable();
     // The calls are linearizable up to the first `good` returns, and not linearizable up to the first `bad` returns.
     let (mut good, mut bad) = (0, returns.len());
+    let before = returns.partition_point(|&at| Some(at) < suspect);
+    let mut guesses = [before + 1, before].into_iter();
     while good + 1 < bad {
-        let middle = good.midpoint(bad);
+        let middle = guesses.find(|guess| (good + 1..bad).contains(guess)).unwrap_or(good.midpoint(bad));
         let calls: Vec<Call<M::Op>> = without_indices(&history_up_to(all, returns[middle - 1]));
         match budget.check(model, &calls) {
             Verdict::Linearizable => good = middle,

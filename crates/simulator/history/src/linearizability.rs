@@ -23,6 +23,16 @@
 //!   configuration, and skips supersets.
 //! - States and operations are numbered. Each transition of the model is computed once, when it is first tried.
 //!
+//! Every call with an unknown outcome, such as a write that timed out, can double the number of configurations. If the
+//! model implements [`Model::unobserved`], the search is pruned further:
+//!
+//! - **Unobserved calls** are left out, such as a write of a value that no read returned and no `cas` expected.
+//! - **On demand**: the other calls with an unknown outcome are tried only directly before a call that needs them
+//!   ([`Model::may_prepare`]).
+//! - If that gives no verdict quickly, two searches take turns. One looks ahead, to save these calls for the results
+//!   that nothing else explains. In the other, each of them may take effect any number of times. So it need not track
+//!   which are left, and if even it finds no order, there is none.
+//!
 //! There are three verdicts. Reaching a limit is never reported as one of the other two.
 
 mod entry_list;
@@ -34,7 +44,7 @@ use std::hash::Hash;
 use std::sync::atomic::AtomicBool;
 
 pub(crate) use intern::Interner;
-use search::Search;
+use search::{Search, Strategy};
 
 /// A sequential object.
 pub trait Model {
@@ -77,6 +87,21 @@ pub trait Model {
         true
     }
 
+    /// Finds the calls without a return whose effect no other call can have observed. With `None`, the search tries
+    /// every such call at every point, and does not use [`may_prepare`](Model::may_prepare).
+    fn unobserved(&self, _calls: &[Call<Self::Op>]) -> Option<Unobserved> {
+        None
+    }
+
+    /// Whether `next` may need `unknown`, a call without a return, to take effect before it. `state` is the state before
+    /// the calls without a return that directly precede `next`.
+    ///
+    /// The search tries such a call only if it may prepare a call that returned and can be next, directly or through
+    /// other such calls. So it must be possible to leave out the rest, or to postpone them.
+    fn may_prepare(&self, _state: &Self::State, _unknown: &Self::Op, _next: &Self::Op) -> bool {
+        true
+    }
+
     /// Approximate heap size of a state in bytes, which counts towards [`Limits::bytes`].
     fn heap_bytes(&self, _state: &Self::State) -> usize {
         0
@@ -92,6 +117,16 @@ pub struct Call<O> {
     pub invoked: u64,
     /// The position of its return. If `None`, it may take effect at any time after its invocation, or never.
     pub returned: Option<u64>,
+}
+
+/// Calls without a return whose effect no other call can have observed.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Unobserved {
+    /// Their indices.
+    pub calls: Vec<usize>,
+    /// Whether another call may have noticed that one of them took effect, as a failed `cas` does. Then any of them
+    /// must be able to take the place of any other. Otherwise they are left out.
+    pub may_be_noticed: bool,
 }
 
 /// The limits of a search.
@@ -145,20 +180,36 @@ pub struct SearchStats {
 /// Maximum number of steps to find out which call cannot be placed, once it is known that there is one.
 const MAX_BLAME_STEPS: u64 = 10_000;
 
+/// Number of steps after which a pruned search changes its strategy, plus a number for each call.
+const DIRECT_STEPS: [u64; 2] = [4_096, 4];
+
 /// Checks calls, which must be in the order of their invocations.
 pub fn check<M: Model>(model: &M, calls: &[Call<M::Op>], limits: Limits<'_>) -> (Verdict, SearchStats) {
-    let mut search = Search::new(model, calls, limits);
-    let verdict = search.run();
+    check_with(model, calls, find_unobserved(model, calls).as_ref(), limits)
+}
+
+/// Checks calls as [`check`] does, but tries every call without a return at every point.
+pub(crate) fn check_unpruned<M: Model>(model: &M, calls: &[Call<M::Op>], limits: Limits<'_>) -> (Verdict, SearchStats) {
+    check_with(model, calls, None, limits)
+}
+
+fn check_with<M: Model>(
+    model: &M,
+    calls: &[Call<M::Op>],
+    unobserved: Option<&Unobserved>,
+    limits: Limits<'_>,
+) -> (Verdict, SearchStats) {
+    let (verdict, _, cost) = decide(model, calls, unobserved, limits);
     if let Verdict::Illegal(_) = verdict {
         // The search ended long before the call that cannot be placed, because it saw that coming.
-        let limits = Limits { steps: limits.steps.min(MAX_BLAME_STEPS), ..limits };
-        let mut patient = Search::new(model, calls, limits);
+        let mut patient = Search::new(model, calls, unobserved, Strategy::Direct);
         patient.reads_after.clear();
-        if let found @ Verdict::Illegal(_) = patient.run() {
-            return (found, search.cost());
+        if let found @ Verdict::Illegal(_) = patient.run(Limits { steps: limits.steps.min(MAX_BLAME_STEPS), ..limits })
+        {
+            return (found, cost);
         }
     }
-    (verdict, search.cost())
+    (verdict, cost)
 }
 
 /// Checks calls as [`check`] does. If they are linearizable, also returns the order that was found, as indices of
@@ -168,10 +219,63 @@ pub fn find_order<M: Model>(
     calls: &[Call<M::Op>],
     limits: Limits<'_>,
 ) -> (Verdict, Vec<usize>, SearchStats) {
-    let mut search = Search::new(model, calls, limits);
-    let verdict = search.run();
+    decide(model, calls, find_unobserved(model, calls).as_ref(), limits)
+}
+
+/// Returns `None` if there is nothing to prune.
+fn find_unobserved<M: Model>(model: &M, calls: &[Call<M::Op>]) -> Option<Unobserved> {
+    if calls.iter().all(|call| call.returned.is_some()) { None } else { model.unobserved(calls) }
+}
+
+/// Returns the verdict, the order if there is one, and the effort. The search is pruned if `unobserved` is given.
+fn decide<M: Model>(
+    model: &M,
+    calls: &[Call<M::Op>],
+    unobserved: Option<&Unobserved>,
+    limits: Limits<'_>,
+) -> (Verdict, Vec<usize>, SearchStats) {
+    let mut search = Search::new(model, calls, unobserved, Strategy::Direct);
+    let mut steps = limits.steps;
+    if unobserved.is_some() {
+        steps = steps.min(DIRECT_STEPS[0] + DIRECT_STEPS[1] * calls.len() as u64);
+    }
+    let mut verdict = search.run(Limits { steps, ..limits });
+    let mut cost = search.cost();
+    if verdict == Verdict::Unknown && unobserved.is_some() && !search.is_limit_reached(limits) {
+        search = Search::new(model, calls, unobserved, Strategy::LookAhead);
+        let relaxed = Search::new(model, calls, unobserved, Strategy::Relaxed);
+        verdict = take_turns(&mut search, relaxed, limits, &mut cost);
+    }
     let order = if verdict == Verdict::Linearizable { search.order() } else { Vec::new() };
-    (verdict, order, search.cost())
+    (verdict, order, cost)
+}
+
+/// Runs both searches in turns of growing length, and adds their effort to `cost`.
+fn take_turns<M: Model>(
+    exact: &mut Search<'_, M>,
+    mut relaxed: Search<'_, M>,
+    limits: Limits<'_>,
+    cost: &mut SearchStats,
+) -> Verdict {
+    // The relaxed search does not end if its states can grow without bounds, so it gets only a part of the memory.
+    let relaxed_bytes = limits.bytes / 4;
+    loop {
+        let (turn, bytes) = (cost.steps / 2, limits.bytes.saturating_sub(relaxed.cost().bytes));
+        let verdict = exact.resume(turn, Limits { bytes, ..limits }, cost);
+        let is_stopped = exact.is_limit_reached(Limits { bytes, ..limits }) || cost.steps >= limits.steps;
+        if verdict != Verdict::Unknown || is_stopped {
+            return verdict;
+        }
+        match relaxed.resume(turn, Limits { bytes: relaxed_bytes, ..limits }, cost) {
+            Verdict::Illegal(Counterexample { call, .. }) => {
+                return Verdict::Illegal(Counterexample { call, orders: exact.longest_orders() });
+            }
+            Verdict::Unknown if relaxed.cost().bytes <= relaxed_bytes => {}
+            Verdict::Unknown | Verdict::Linearizable => break,
+        }
+    }
+    drop(relaxed);
+    exact.resume(u64::MAX, limits, cost)
 }
 
 #[cfg(test)]

@@ -289,14 +289,18 @@ impl Recording {
     /// # Errors
     /// If the model does not have one of the operations.
     pub fn holds(&self, limits: Limits<'_>) -> Result<Option<bool>, ReadError> {
-        Ok(self.anomalies(limits)?.map(|anomalies| anomalies.is_empty()))
+        Ok(self.find_anomalies(limits, false)?.map(|anomalies| anomalies.is_empty()))
     }
 
-    /// As [`holds`](Self::holds), with what is wrong.
+    /// As [`holds`](Self::holds), with what is wrong. Reproducers store this as their evidence.
     ///
     /// # Errors
     /// If the model does not have one of the operations.
     pub fn anomalies(&self, limits: Limits<'_>) -> Result<Option<Vec<Anomaly>>, ReadError> {
+        self.find_anomalies(limits, true)
+    }
+
+    fn find_anomalies(&self, limits: Limits<'_>, is_evidence: bool) -> Result<Option<Vec<Anomaly>>, ReadError> {
         let Self { operations, initial, .. } = self;
         Ok(match (self.model, self.question) {
             (None, _) | (_, Some(Question::Strongest)) => None,
@@ -305,7 +309,15 @@ impl Recording {
                 checker::check_consistency_from(initial, promise, operations)?
             }
             (Some(HistoryModel::Objects(kind)), _) => {
-                let result = checker::check_objects(initial, kind, operations, limits)?;
+                let mut result = checker::check_objects(initial, kind, operations, limits)?;
+                // Which key and operation a search blames depends on its pruning, and stored evidence must not.
+                let may_be_pruned = operations.iter().any(|operation| operation.returned.is_none());
+                if is_evidence && may_be_pruned && result.verdict != Verdict::Linearizable {
+                    let unpruned = checker::check_objects_unpruned(initial, kind, operations, limits)?;
+                    if unpruned.verdict != Verdict::Unknown {
+                        result = unpruned;
+                    }
+                }
                 match result.verdict {
                     Verdict::Unknown => None,
                     Verdict::Linearizable => Some(Vec::new()),

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::interpret::text;
 use super::{FromHistory, Initial, Operation};
-use crate::linearizability::Model;
 use crate::linearizability::models::{Counter, Mutex, Queue, Register, Registers, Set, Text};
+use crate::linearizability::{Call, Model, Unobserved};
 use crate::{ReadError, Value};
 
 /// Evaluates an expression with `$model` as the type of the model for a kind of object.
@@ -116,6 +116,14 @@ impl<M: Model> Model for Begun<M> {
 
     fn may_lead_to(&self, lossy: &M::Op, read: &M::Op) -> bool {
         self.0.may_lead_to(lossy, read)
+    }
+
+    fn unobserved(&self, calls: &[Call<M::Op>]) -> Option<Unobserved> {
+        self.0.unobserved(calls)
+    }
+
+    fn may_prepare(&self, state: &M::State, unknown: &M::Op, next: &M::Op) -> bool {
+        self.0.may_prepare(state, unknown, next)
     }
 
     fn heap_bytes(&self, state: &M::State) -> usize {

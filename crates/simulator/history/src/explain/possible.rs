@@ -2,8 +2,8 @@
 
 use serde::Serialize;
 
-use super::{Describe, IndexedCalls, SearchBudget};
-use crate::linearizability::{Call, Model, Verdict, find_order};
+use super::{Describe, IndexedCalls, SearchBudget, without_indices};
+use crate::linearizability::{Call, Model, Unobserved, Verdict, find_order};
 
 /// Maximum number of states to search for. More would not help a reader.
 const MAX_STATES: usize = 8;
@@ -81,13 +81,45 @@ impl<M: Model> Model for Probe<'_, M> {
         }
     }
 
+    /// The probe may observe any call.
+    fn unobserved(&self, _calls: &[Call<Self::Op>]) -> Option<Unobserved> {
+        Some(Unobserved::default())
+    }
+
+    fn may_prepare(&self, state: &M::State, unknown: &Self::Op, next: &Self::Op) -> bool {
+        match (unknown, next) {
+            (Probed::Op(unknown), Probed::Op(next)) => self.0.may_prepare(state, unknown, next),
+            _ => true,
+        }
+    }
+
     fn heap_bytes(&self, state: &M::State) -> usize {
         self.0.heap_bytes(state)
     }
 }
 
-/// Returns the states that the culprit could have found, and whether they are all.
+/// Returns the states that the culprit could have found, and whether they are all. It leaves a part of the budget.
 pub(super) fn possible_states<M: Describe>(
+    model: &M,
+    calls: &IndexedCalls<M::Op>,
+    culprit: usize,
+    budget: &mut SearchBudget<'_>,
+) -> (Vec<Possible>, bool) {
+    let (possible, is_all) = budget.with_half(|budget| probe_states(model, calls, culprit, budget));
+    if is_all || !possible.is_empty() {
+        return (possible, is_all);
+    }
+    // Without the calls that nothing observed, the search is easier, but it misses the states that they lead to.
+    let Some(unobserved) = model.unobserved(&without_indices(calls)).filter(|found| !found.calls.is_empty()) else {
+        return (possible, false);
+    };
+    let kept = (0..calls.len()).filter(|call| !unobserved.calls.contains(call));
+    let observed: IndexedCalls<M::Op> = kept.map(|call| calls[call].clone()).collect();
+    let culprit = culprit - unobserved.calls.iter().filter(|&&call| call < culprit).count();
+    (budget.with_half(|budget| probe_states(model, &observed, culprit, budget)).0, false)
+}
+
+fn probe_states<M: Describe>(
     model: &M,
     calls: &IndexedCalls<M::Op>,
     culprit: usize,

@@ -29,6 +29,10 @@ impl<T: Eq + Hash> Interner<T> {
         number
     }
 
+    pub(super) fn contains(&self, thing: &T) -> bool {
+        self.table.find(FxBuildHasher.hash_one(thing), |&number| self.things[number as usize] == *thing).is_some()
+    }
+
     pub(crate) fn get(&self, number: u32) -> &T {
         &self.things[number as usize]
     }
@@ -39,6 +43,15 @@ impl<T: Eq + Hash> Interner<T> {
 
     pub(super) fn bytes(&self) -> usize {
         self.things.capacity() * size_of::<T>() + self.table.allocation_size()
+    }
+}
+
+impl<T: Eq + Hash> FromIterator<T> for Interner<T> {
+    fn from_iter<I: IntoIterator<Item = T>>(things: I) -> Self {
+        let things = things.into_iter();
+        let mut all = Self::with_capacity(things.size_hint().1.unwrap_or(0));
+        things.for_each(|thing| _ = all.intern(thing));
+        all
     }
 }
 

@@ -3,12 +3,14 @@
 //! An operation consists of its argument and its result. If there was no reply, the result is unknown. An operation
 //! that only reads then carries no information, and the caller leaves it out of the history.
 
+mod unobserved;
+
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::hash::Hash;
 use std::marker::PhantomData;
 use std::sync::Arc;
 
-use super::Model;
+use super::{Call, Model, Unobserved};
 
 /// A register that holds one value, with compare-and-set.
 #[derive(Clone, Debug)]
@@ -59,6 +61,23 @@ impl<V: Clone + Eq + Hash> Model for Register<V> {
             RegisterOp::Read(value) => held == value,
             RegisterOp::CasFailed(from) => held != from,
             RegisterOp::Write(_) | RegisterOp::Cas(..) | RegisterOp::CasUnknown(..) => false,
+        }
+    }
+
+    fn unobserved(&self, calls: &[Call<RegisterOp<V>>]) -> Option<Unobserved> {
+        unobserved::in_register(calls)
+    }
+
+    fn may_prepare(&self, held: &V, unknown: &RegisterOp<V>, next: &RegisterOp<V>) -> bool {
+        let (RegisterOp::Write(to) | RegisterOp::Cas(_, to) | RegisterOp::CasUnknown(_, to)) = unknown else {
+            return false;
+        };
+        match next {
+            RegisterOp::Read(from) | RegisterOp::Cas(from, _) | RegisterOp::CasUnknown(from, _) => {
+                to == from && held != from
+            }
+            RegisterOp::CasFailed(from) => held == from && to != from,
+            RegisterOp::Write(_) => false,
         }
     }
 }
@@ -132,6 +151,26 @@ impl Model for Text {
                 value.starts_with(&**text)
             }
             _ => true,
+        }
+    }
+
+    fn unobserved(&self, calls: &[Call<TextOp>]) -> Option<Unobserved> {
+        unobserved::in_text(calls)
+    }
+
+    fn may_prepare(&self, held: &String, unknown: &TextOp, next: &TextOp) -> bool {
+        match next {
+            TextOp::Get(whole) | TextOp::Cas(whole, _) | TextOp::CasUnknown(whole, _) => {
+                let may_yield = match unknown {
+                    TextOp::Put(to) | TextOp::Cas(_, to) | TextOp::CasUnknown(_, to) => to == whole,
+                    TextOp::Append(more) => whole.ends_with(&**more),
+                    TextOp::Get(_) | TextOp::CasFailed(_) => false,
+                };
+                may_yield && **whole != **held
+            }
+            TextOp::CasFailed(from) => **from == **held,
+            TextOp::Append(_) => true,
+            TextOp::Put(_) => false,
         }
     }
 
@@ -211,6 +250,10 @@ impl<K: Clone + Ord + Hash, V: Clone + Eq + Hash + MaybeNumber> Model for Regist
         read.iter().all(|micro| matches!(micro, Micro::Read(key, value) if held(key) == value))
     }
 
+    fn unobserved(&self, calls: &[Call<Self::Op>]) -> Option<Unobserved> {
+        Some(unobserved::in_registers(calls))
+    }
+
     fn heap_bytes(&self, held: &BTreeMap<K, V>) -> usize {
         held.len() * size_of::<(K, V)>()
     }
@@ -242,6 +285,14 @@ impl Model for Mutex {
             MutexOp::Acquire => (!held).then_some(true),
             MutexOp::Release => held.then_some(false),
         }
+    }
+
+    fn unobserved(&self, _calls: &[Call<MutexOp>]) -> Option<Unobserved> {
+        Some(Unobserved::default())
+    }
+
+    fn may_prepare(&self, held: &bool, unknown: &MutexOp, next: &MutexOp) -> bool {
+        unknown != next && self.step(held, next).is_none()
     }
 }
 
@@ -303,6 +354,19 @@ impl<V: Clone + Ord + Hash> Model for Set<V> {
         matches!(op, SetOp::Remove(_))
     }
 
+    /// An element that no read contains prepares none, so it need not be left out.
+    fn unobserved(&self, _calls: &[Call<SetOp<V>>]) -> Option<Unobserved> {
+        Some(Unobserved::default())
+    }
+
+    fn may_prepare(&self, held: &BTreeSet<V>, unknown: &SetOp<V>, next: &SetOp<V>) -> bool {
+        match (unknown, next) {
+            (SetOp::Add(element), SetOp::Read(seen)) => seen.contains(element) && !held.contains(element),
+            (SetOp::Remove(element), SetOp::Read(seen)) => held.contains(element) && !seen.contains(element),
+            _ => false,
+        }
+    }
+
     fn heap_bytes(&self, held: &BTreeSet<V>) -> usize {
         held.len() * size_of::<V>()
     }
@@ -345,6 +409,20 @@ impl<V: Clone + Eq + Hash> Model for Queue<V> {
             QueueOp::DequeueUnknown => drop(after.pop_front()),
         }
         Some(after)
+    }
+
+    fn unobserved(&self, calls: &[Call<QueueOp<V>>]) -> Option<Unobserved> {
+        unobserved::in_queue(calls)
+    }
+
+    /// A dequeue can wait until its value is in the way of another dequeue.
+    fn may_prepare(&self, held: &VecDeque<V>, unknown: &QueueOp<V>, next: &QueueOp<V>) -> bool {
+        match (unknown, next) {
+            (QueueOp::Enqueue(_), _) => true,
+            (_, QueueOp::Dequeue(value)) => held.front() != value.as_ref(),
+            (_, QueueOp::DequeueUnknown) => true,
+            (_, QueueOp::Enqueue(_)) => false,
+        }
     }
 
     fn heap_bytes(&self, held: &VecDeque<V>) -> usize {
@@ -394,5 +472,19 @@ impl Model for Counter {
     /// A negative addition undoes earlier ones.
     fn may_lose_state(&self, op: &CounterOp) -> bool {
         matches!(op, CounterOp::Add(..0))
+    }
+
+    /// Any addition may be part of a sum. The order of additions is free only if no sum can overflow.
+    fn unobserved(&self, calls: &[Call<CounterOp>]) -> Option<Unobserved> {
+        let mut numbers = calls.iter().map(|&Call { op: CounterOp::Add(number) | CounterOp::Read(number), .. }| number);
+        numbers.try_fold(0_i64, |sum, number| sum.checked_add(number.checked_abs()?))?;
+        Some(Unobserved::default())
+    }
+
+    fn may_prepare(&self, held: &i64, unknown: &CounterOp, next: &CounterOp) -> bool {
+        match (unknown, next) {
+            (CounterOp::Add(more), CounterOp::Read(value)) => value != held && more.cmp(&0) == value.cmp(held),
+            _ => false,
+        }
     }
 }

@@ -1,12 +1,16 @@
 //! Depth-first search over which operation takes effect next.
 
+mod look_ahead;
+mod open_calls;
+
 use std::collections::BTreeMap;
 use std::hash::Hash;
 use std::sync::atomic::Ordering;
 
 use super::entry_list::{CallSet, EntryList, NONE, RETURN};
 use super::intern::{Interner, REJECTED, TransitionCache, VisitedSet};
-use super::{Call, Counterexample, Limits, Model, SearchStats, Verdict};
+use super::{Call, Counterexample, Limits, Model, SearchStats, Unobserved, Verdict};
+use open_calls::OpenCalls;
 
 /// No state yet: the transition is computed when it is tried.
 const UNTRIED: u32 = u32::MAX - 1;
@@ -14,16 +18,24 @@ const UNTRIED: u32 = u32::MAX - 1;
 /// Maximum number of longest orders to return.
 const MAX_ORDERS: usize = 4;
 
-/// Number of calls without a return whose inspection counts as one step.
-const INSPECTIONS_PER_STEP: u64 = 16;
-
 /// Number of steps between two checks of the limits.
 const LIMIT_CHECK_INTERVAL: u64 = 4_096;
+
+/// How a search uses calls without a return.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Strategy {
+    /// It tries them wherever the calls that returned lead nowhere.
+    Direct,
+    /// As `Direct`, but it first follows the order that gets furthest without them.
+    LookAhead,
+    /// Each may take effect any number of times. An order that it finds proves nothing.
+    Relaxed,
+}
 
 pub(super) struct Search<'a, M: Model> {
     model: &'a M,
     calls: &'a [Call<M::Op>],
-    limits: Limits<'a>,
+    strategy: Strategy,
     states: Interner<M::State>,
     /// Heap size of all states, in bytes.
     heap: usize,
@@ -42,8 +54,7 @@ pub(super) struct Search<'a, M: Model> {
     example: Vec<u32>,
     /// Invocations and returns, in order, of the calls that returned and have not taken effect.
     line: EntryList,
-    /// Calls that never returned and have not taken effect.
-    open: EntryList,
+    open: OpenCalls,
     /// The calls that have taken effect: first the bits of those that returned, then those of the others, each in
     /// order.
     done: CallSet,
@@ -55,10 +66,8 @@ pub(super) struct Search<'a, M: Model> {
     cost: SearchStats,
     /// The number of steps at which the limits are checked next.
     next_limit_check: u64,
-    /// How often calls without a return were added to the candidates.
-    entered: u64,
-    /// For each operation, the value of `entered` when it was last added.
-    entry: Vec<u64>,
+    /// The position of the last return that the search has looked ahead to.
+    horizon: u64,
     /// The candidates of all levels, one level after the other: each a call, and the state after it.
     candidates: Vec<(u32, u32)>,
     levels: Vec<Level>,
@@ -80,6 +89,8 @@ struct Level {
     returning: u32,
     /// Whether one of the candidates could take effect.
     is_passable: bool,
+    /// Whether calls without a return are still to be added to the candidates, once the others have been tried.
+    awaits_open: bool,
     /// The indices of its first candidate, and of the next one to try.
     start: usize,
     next: usize,
@@ -108,20 +119,16 @@ fn sorted_by_return(calls: &[u32], returns: &[Option<u64>]) -> Vec<u32> {
 }
 
 /// Returns for each call that may change the state the number of its operation, and for each operation a call of it.
-fn number_operations<O: Eq + Hash>(calls: &[Call<O>], is_read: &[bool]) -> (Vec<u32>, Vec<u32>) {
+fn number_operations<O: Eq + Hash>(calls: &[Call<O>], changing: impl Iterator<Item = u32>) -> (Vec<u32>, Vec<u32>) {
     let mut names = Interner::with_capacity(calls.len());
-    let mut example = Vec::with_capacity(calls.len());
-    let mut name = |(call, &is_read): (usize, &bool)| {
-        if is_read {
-            return NONE;
-        }
-        let op = names.intern(&calls[call].op);
+    let (mut ops, mut example) = (vec![NONE; calls.len()], Vec::with_capacity(calls.len()));
+    for call in changing {
+        let op = names.intern(&calls[call as usize].op);
         if op as usize == example.len() {
-            example.push(call as u32);
+            example.push(call);
         }
-        op
-    };
-    let ops = is_read.iter().enumerate().map(&mut name).collect();
+        ops[call as usize] = op;
+    }
     (ops, example)
 }
 
@@ -164,11 +171,18 @@ fn reads_after<M: Model>(
 }
 
 impl<'a, M: Model> Search<'a, M> {
-    pub(super) fn new(model: &'a M, calls: &'a [Call<M::Op>], limits: Limits<'a>) -> Self {
+    /// A search that is pruned if `unobserved` is given.
+    pub(super) fn new(
+        model: &'a M,
+        calls: &'a [Call<M::Op>],
+        unobserved: Option<&Unobserved>,
+        strategy: Strategy,
+    ) -> Self {
         let is_read: Vec<bool> = calls.iter().map(|call| model.is_read(&call.op)).collect();
         let is_open = |&call: &u32| calls[call as usize].returned.is_none();
-        let all = || 0..calls.len() as u32;
-        let (ops, example) = number_operations(calls, &is_read);
+        let kept = open_calls::kept_calls(calls.len(), unobserved);
+        let all = || kept.iter().copied();
+        let (ops, example) = number_operations(calls, all().filter(|&call| !is_read[call as usize]));
         let invoked: Vec<u32> = all().filter(|call| !is_open(call)).collect();
         let returned = sorted_by_return(&invoked, &calls.iter().map(|call| call.returned).collect::<Vec<_>>());
         let reads: Vec<u32> = returned.iter().copied().filter(|&call| is_read[call as usize]).collect();
@@ -177,35 +191,35 @@ impl<'a, M: Model> Search<'a, M> {
         invoked.iter().zip(0..).for_each(|(&call, n)| bit[call as usize] = n);
         // The bits of calls that never returned begin at a new word.
         let first_open = invoked.len().div_ceil(64);
-        let open_words = (calls.len() - invoked.len()).div_ceil(64);
+        let open_words = (kept.len() - invoked.len()).div_ceil(64);
         all().filter(is_open).zip(first_open as u32 * 64..).for_each(|(call, n)| bit[call as usize] = n);
-        let may_happen = |call: &u32| is_open(call) && !is_read[*call as usize];
-        let example_count = example.len();
-        let mut states = Interner::with_capacity(example_count);
+        let may_happen = all().filter(|call| is_open(call) && !is_read[*call as usize]).collect();
+        let mut states = Interner::with_capacity(example.len());
         states.intern(model.initial());
+        let is_relaxed = strategy == Strategy::Relaxed;
         Self {
             model,
             calls,
-            limits,
+            strategy,
             states,
             heap: 0,
-            steps: TransitionCache::with_capacity(example_count),
-            reads_after: reads_after(model, calls, &reads, &forgetful),
+            steps: TransitionCache::with_capacity(example.len()),
+            // These groups rely on each call taking effect only once.
+            reads_after: if is_relaxed { BTreeMap::new() } else { reads_after(model, calls, &reads, &forgetful) },
             reads,
             forgetful,
+            open: OpenCalls::new(may_happen, &ops, unobserved, strategy),
             ops,
             example,
             line: EntryList::new(in_order(calls, &invoked, &returned), calls.len()),
-            open: EntryList::new(all().filter(may_happen), calls.len()),
             done: CallSet { words: vec![0; first_open + open_words], base: 0, top: 0 },
             bit,
             returned: invoked.len() as u32,
             is_read,
-            visited: VisitedSet::new(open_words),
+            visited: VisitedSet::new(if is_relaxed { 0 } else { open_words }),
             cost: SearchStats::default(),
             next_limit_check: 0,
-            entered: 0,
-            entry: vec![0; example_count],
+            horizon: 0,
             candidates: Vec::new(),
             levels: Vec::with_capacity(calls.len()),
             key: Vec::new(),
@@ -232,45 +246,78 @@ impl<'a, M: Model> Search<'a, M> {
         self.levels.iter().filter(|level| level.taken != NONE).map(|level| level.taken as usize).collect()
     }
 
-    pub(super) fn run(&mut self) -> Verdict {
-        if self.push_level(0, NONE) {
+    /// The longest orders that have been found, even if the search has not met a dead end yet.
+    pub(super) fn longest_orders(&self) -> Vec<Vec<usize>> {
+        if self.best.orders.is_empty() { vec![self.order()] } else { self.best.orders.clone() }
+    }
+
+    /// Searches until there is a verdict. After [`Verdict::Unknown`], it can be called again with other limits.
+    pub(super) fn run(&mut self, limits: Limits<'_>) -> Verdict {
+        if self.levels.is_empty() && self.cost.steps == 0 && self.push_level(0, NONE) {
             return Verdict::Linearizable;
         }
         loop {
             if self.cost.steps >= self.next_limit_check {
                 self.next_limit_check = self.cost.steps + LIMIT_CHECK_INTERVAL;
-                if self.is_limit_reached() {
+                if self.is_limit_reached(limits) {
                     return Verdict::Unknown;
                 }
             }
-            let Some(level) = self.levels.last_mut() else { return self.illegal() };
-            if level.taken != NONE {
-                let Level { taken, base, top, read, forgot, .. } = *level;
-                level.taken = NONE;
-                self.passed = [read, forgot];
-                self.undo_call(taken, base, top);
+            if self.levels.is_empty() {
+                return self.illegal();
             }
-            let Some((call, state)) = self.next_candidate() else {
-                self.pop_level();
-                continue;
-            };
-            self.apply_call(call);
-            // With only one candidate, this configuration was tried before only if the previous one was, so it need not
-            // be looked up.
-            if self.is_choice() && !self.is_new(state) {
-                continue;
-            }
-            let renewed_by = self.renewed_by(call, state);
-            if self.push_level(state, renewed_by) {
+            if self.strategy == Strategy::LookAhead && self.look_ahead() || self.advance() {
                 return Verdict::Linearizable;
             }
         }
+    }
+
+    /// Searches for at most this many more steps, and adds the effort to `total`, which `limits.steps` bounds.
+    pub(super) fn resume(&mut self, steps: u64, limits: Limits<'_>, total: &mut SearchStats) -> Verdict {
+        let before = self.cost();
+        let steps = steps.min(limits.steps.saturating_sub(total.steps));
+        let verdict = self.run(Limits { steps: before.steps.saturating_add(steps), ..limits });
+        let after = self.cost();
+        total.steps += after.steps - before.steps;
+        total.configurations += after.configurations - before.configurations;
+        total.bytes = total.bytes.max(after.bytes);
+        verdict
+    }
+
+    /// Tries the next candidate of the last level, or leaves that level. Returns true if the order is complete.
+    fn advance(&mut self) -> bool {
+        self.take_back();
+        let Some((call, state)) = self.next_candidate() else {
+            self.pop_level();
+            return false;
+        };
+        self.apply_call(call);
+        // With only one candidate, this configuration was tried before only if the previous one was, so it need not be
+        // looked up. In a relaxed search, the lookup also ends cycles.
+        if (self.is_choice() || self.strategy == Strategy::Relaxed) && !self.is_new(state) {
+            return false;
+        }
+        let renewed_by = self.renewed_by(call, state);
+        self.push_level(state, renewed_by)
+    }
+
+    /// Undoes the call that the last level is trying, if there is one.
+    fn take_back(&mut self) {
+        let Some(level) = self.levels.last_mut().filter(|level| level.taken != NONE) else { return };
+        let Level { taken, base, top, read, forgot, .. } = *level;
+        level.taken = NONE;
+        self.passed = [read, forgot];
+        self.undo_call(taken, base, top);
     }
 
     /// The next candidate that can take effect, and the state after it.
     fn next_candidate(&mut self) -> Option<(u32, u32)> {
         loop {
             let level = self.levels.last_mut()?;
+            if level.next == self.candidates.len() && std::mem::take(&mut level.awaits_open) {
+                self.add_needed_candidates();
+                continue;
+            }
             let &(call, known) = self.candidates.get(level.next)?;
             level.next += 1;
             self.cost.steps += 1;
@@ -299,7 +346,7 @@ impl<'a, M: Model> Search<'a, M> {
     }
 
     fn is_choice(&self) -> bool {
-        self.levels.last().is_some_and(|level| self.candidates.len() - level.start > 1)
+        self.levels.last().is_some_and(|level| level.awaits_open || self.candidates.len() - level.start > 1)
     }
 
     fn pop_level(&mut self) {
@@ -311,10 +358,10 @@ impl<'a, M: Model> Search<'a, M> {
         }
     }
 
-    fn is_limit_reached(&self) -> bool {
-        self.cost.steps >= self.limits.steps
-            || self.bytes() > self.limits.bytes
-            || self.limits.stop.is_some_and(|stop| stop.load(Ordering::Relaxed))
+    pub(super) fn is_limit_reached(&self, limits: Limits<'_>) -> bool {
+        self.cost.steps >= limits.steps
+            || self.bytes() > limits.bytes
+            || limits.stop.is_some_and(|stop| stop.load(Ordering::Relaxed))
     }
 
     fn illegal(&mut self) -> Verdict {
@@ -373,7 +420,7 @@ impl<'a, M: Model> Search<'a, M> {
         if let Some(place) = self.candidates[start..].iter().position(|&(call, _)| call == level.returning) {
             self.candidates[start..=start + place].rotate_right(1);
         }
-        self.add_open_candidates(level.returning);
+        self.offer_open_calls(&mut level);
         self.levels.push(level);
         false
     }
@@ -388,6 +435,7 @@ impl<'a, M: Model> Search<'a, M> {
             renewed_by: NONE,
             returning: NONE,
             is_passable: false,
+            awaits_open: false,
             start,
             next: start,
             taken: NONE,
@@ -396,28 +444,6 @@ impl<'a, M: Model> Search<'a, M> {
             read,
             forgot,
         }
-    }
-
-    /// Adds the calls with an unknown outcome to the candidates; of equal ones only the first.
-    fn add_open_candidates(&mut self, returning: u32) {
-        let until = self.reach(returning);
-        self.entered += 1;
-        let mut inspected = 0;
-        let mut event = self.open.first();
-        while event != NONE {
-            let call = self.open.what(event);
-            if self.calls[call as usize].invoked > until {
-                break;
-            }
-            let op = self.ops[call as usize];
-            inspected += 1;
-            if std::mem::replace(&mut self.entry[op as usize], self.entered) != self.entered {
-                self.candidates.push((call, UNTRIED));
-            }
-            event = self.open.next(event);
-        }
-        // Inspecting a call costs less than a step, but many inspections must count towards the limit.
-        self.cost.steps += inspected / INSPECTIONS_PER_STEP;
     }
 
     /// Advances `passed` to the first read and the first forgetful call that have not taken effect.
@@ -448,9 +474,12 @@ impl<'a, M: Model> Search<'a, M> {
 
     fn apply_call(&mut self, call: u32) {
         let bit = self.bit[call as usize];
+        if bit >= self.returned && self.strategy == Strategy::Relaxed {
+            return;
+        }
         self.done.flip(bit);
         if bit >= self.returned {
-            self.open.lift(call);
+            self.open.left.lift(call);
             return;
         }
         self.line.lift(call);
@@ -462,9 +491,12 @@ impl<'a, M: Model> Search<'a, M> {
 
     fn undo_call(&mut self, call: u32, base: u32, top: u32) {
         let bit = self.bit[call as usize];
+        if bit >= self.returned && self.strategy == Strategy::Relaxed {
+            return;
+        }
         self.done.flip(bit);
         (self.done.base, self.done.top) = (base, top);
-        let line = if bit >= self.returned { &mut self.open } else { &mut self.line };
+        let line = if bit >= self.returned { &mut self.open.left } else { &mut self.line };
         line.unlift(call);
     }
 

@@ -1,5 +1,7 @@
 //! Compares the search with an exhaustive one, on histories that are small enough for it.
 
+mod timeouts;
+
 use std::fmt::Debug;
 
 use super::models::{

@@ -16,8 +16,12 @@ use seedstorm_history::explain::{self, Explanation};
 use seedstorm_history::linearizability::{Limits, SearchStats, Verdict};
 use seedstorm_history::recording::Recording;
 
-/// Maximum number of search steps to explain a verdict. It does not depend on the speed of the machine.
-const MAX_EXPLAIN_STEPS: u64 = 2_000_000;
+/// Number of search steps to explain a verdict, plus a number for each step of the check, which the explanation must
+/// repeat a few times. The result does not depend on the speed of the machine.
+const EXPLAIN_STEPS: [u64; 2] = [2_000_000, 4];
+
+/// Maximum number of search steps to explain any verdict.
+const MAX_EXPLAIN_STEPS: u64 = 40_000_000;
 
 /// Maximum number of search steps to find out whether values without keys have the same verdict. It is printed after
 /// that.
@@ -87,8 +91,9 @@ impl Judge<'_> {
             return Ok(None);
         }
         let (result, bytes) = (result.clone(), self.args.memory.min(MAX_ASIDE_BYTES));
+        let steps = MAX_EXPLAIN_STEPS.min(EXPLAIN_STEPS[0] + EXPLAIN_STEPS[1] * result.cost.steps);
         let found = self.work("searching for an explanation", move |read, stop| {
-            let limits = Limits { bytes, stop: Some(stop), steps: MAX_EXPLAIN_STEPS };
+            let limits = Limits { bytes, stop: Some(stop), steps };
             explain::explain_from(&read.recording.initial, kind, &read.recording.operations, &result, limits)
         })?;
         if found.is_none() {
