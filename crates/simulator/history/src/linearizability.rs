@@ -262,9 +262,11 @@ fn take_turns<M: Model>(
     loop {
         let (turn, bytes) = (cost.steps / 2, limits.bytes.saturating_sub(relaxed.cost().bytes));
         let verdict = exact.resume(turn, Limits { bytes, ..limits }, cost);
-        let is_stopped = exact.is_limit_reached(Limits { bytes, ..limits }) || cost.steps >= limits.steps;
-        if verdict != Verdict::Unknown || is_stopped {
+        if verdict != Verdict::Unknown || cost.steps >= limits.steps {
             return verdict;
+        }
+        if exact.is_limit_reached(Limits { bytes, ..limits }) {
+            break;
         }
         match relaxed.resume(turn, Limits { bytes: relaxed_bytes, ..limits }, cost) {
             Verdict::Illegal(Counterexample { call, .. }) => {

@@ -100,6 +100,8 @@ pub(super) struct VisitedSet {
     /// Number of words per set.
     width: usize,
     count: u64,
+    /// Number of stored sets that the last insertion looked at.
+    pub(super) compared: u64,
 }
 
 /// The end of a chain of sets.
@@ -107,13 +109,14 @@ const END: u64 = u64::MAX;
 
 impl VisitedSet {
     pub(super) fn new(width: usize) -> Self {
-        Self { words: Vec::new(), table: HashTable::new(), sets: Vec::new(), width, count: 0 }
+        Self { words: Vec::new(), table: HashTable::new(), sets: Vec::new(), width, count: 0, compared: 0 }
     }
 
     /// Adds a configuration. Returns false if this set or a subset of it is already stored under this key.
     pub(super) fn insert(&mut self, key: &[u64], set: &[u64]) -> bool {
         let hash = |words: &[u64]| FxBuildHasher.hash_one(words);
         let at = |words: &[u64], place: usize| place + 2..place + 2 + words[place] as usize;
+        self.compared = 0;
         let words = &self.words;
         let mine = hash(key);
         let place = if let Some(&place) = self.table.find(mine, |&place| words[at(words, place)] == *key) {
@@ -139,8 +142,9 @@ impl VisitedSet {
     }
 
     /// Whether a chain of sets contains a subset of this set.
-    fn contains_subset_of(&self, set: &[u64], mut place: u64) -> bool {
+    fn contains_subset_of(&mut self, set: &[u64], mut place: u64) -> bool {
         while place != END && self.width > 0 {
+            self.compared += 1;
             let at = place as usize;
             let other = &self.sets[at + 1..=at + self.width];
             if other.iter().zip(set).all(|(other, mine)| other & !mine == 0) {

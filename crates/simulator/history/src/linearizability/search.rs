@@ -10,13 +10,16 @@ use std::sync::atomic::Ordering;
 use super::entry_list::{CallSet, EntryList, NONE, RETURN};
 use super::intern::{Interner, REJECTED, TransitionCache, VisitedSet};
 use super::{Call, Counterexample, Limits, Model, SearchStats, Unobserved, Verdict};
-use open_calls::OpenCalls;
+use open_calls::{Offer, OpenCalls};
 
 /// No state yet: the transition is computed when it is tried.
 const UNTRIED: u32 = u32::MAX - 1;
 
 /// Maximum number of longest orders to return.
 const MAX_ORDERS: usize = 4;
+
+/// Number of comparisons with stored configurations that count as one step of a pruned search.
+const COMPARISONS_PER_STEP: u64 = 4;
 
 /// Number of steps between two checks of the limits.
 const LIMIT_CHECK_INTERVAL: u64 = 4_096;
@@ -508,7 +511,12 @@ impl<'a, M: Model> Search<'a, M> {
         if *top > *base {
             self.key.extend_from_slice(&words[*base as usize / 64..(*top as usize).div_ceil(64)]);
         }
-        self.visited.insert(&self.key, &words[self.first_open()..])
+        let is_new = self.visited.insert(&self.key, &words[self.first_open()..]);
+        // A search that is stuck spends its time here, and must leave the relaxed search its turn.
+        if self.open.offer == Offer::OnDemand {
+            self.cost.steps += self.visited.compared / COMPARISONS_PER_STEP;
+        }
+        is_new
     }
 
     /// The index of the word with the bit of the first call that never returned.

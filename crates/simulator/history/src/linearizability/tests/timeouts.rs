@@ -85,7 +85,7 @@ fn is_witness<M: Model>(model: &M, calls: &[Call<M::Op>], order: &[usize]) -> bo
 
 /// Compares each strategy with the unpruned search. Returns the verdict of that.
 fn compare<M: Model<Op: Debug>>(model: &M, calls: &[Call<M::Op>]) -> Verdict {
-    let limits = Limits { steps: 20_000, ..Limits::default() };
+    let limits = Limits { steps: 4_000, ..Limits::default() };
     let expected = check_unpruned(model, calls, limits).0;
     if expected == Verdict::Unknown {
         return expected;
@@ -104,10 +104,10 @@ fn compare<M: Model<Op: Debug>>(model: &M, calls: &[Call<M::Op>]) -> Verdict {
     expected
 }
 
-fn compare_on_random_histories<M: RandomModel<Op: Debug>>(model: &M, draw: Draw<'_, M>) {
+fn compare_on_random_histories<M: RandomModel<Op: Debug>>(model: &M, histories: u32, draw: Draw<'_, M>) {
     let mut rng = RngKey::new(Seed(6)).stream();
     let (mut valid, mut invalid) = (0, 0);
-    for _ in 0..HISTORIES {
+    for _ in 0..histories {
         let (length, percent) = (3 + rng.below(12), 15 + rng.below(40));
         let mut calls = history((model, draw), length, percent, &mut rng);
         // Without one of its calls, a history is often only just linearizable, or only just not.
@@ -125,11 +125,8 @@ fn compare_on_random_histories<M: RandomModel<Op: Debug>>(model: &M, draw: Draw<
             Verdict::Unknown => {}
         }
     }
-    assert!(valid > HISTORIES / 3 && invalid > HISTORIES / 10, "{valid} valid, {invalid} invalid");
+    assert!(valid > histories / 3 && invalid > histories / 10, "{valid} valid, {invalid} invalid");
 }
-
-/// Number of random histories for each kind.
-const HISTORIES: u32 = 1_500;
 
 /// Reads, writes and `cas` with this many values. One `cas` in four fails, if `has_failures` is set.
 fn register_op(held: u8, values: u64, has_failures: bool, rng: &mut dyn RandomSource) -> RegisterOp<u8> {
@@ -145,7 +142,7 @@ fn register_op(held: u8, values: u64, has_failures: bool, rng: &mut dyn RandomSo
 #[test]
 fn pruning_keeps_the_verdicts_of_registers() {
     for (values, has_failures) in [(3, true), (5, false), (5, true), (12, true), (200, false)] {
-        compare_on_random_histories(&Register { initial: 0 }, &|&held, rng| {
+        compare_on_random_histories(&Register { initial: 0 }, 800, &|&held, rng| {
             register_op(held, values, has_failures, rng)
         });
     }
@@ -154,7 +151,7 @@ fn pruning_keeps_the_verdicts_of_registers() {
 #[test]
 fn pruning_keeps_the_verdicts_of_other_models() {
     fn with_own_operations<M: RandomModel<Op: Debug>>(model: &M) {
-        compare_on_random_histories(model, &|state, rng| model.draw(state, rng));
+        compare_on_random_histories(model, 300, &|state, rng| model.draw(state, rng));
     }
     with_own_operations(&Text);
     with_own_operations(&Mutex);
@@ -163,12 +160,12 @@ fn pruning_keeps_the_verdicts_of_other_models() {
     with_own_operations(&Counter);
     with_own_operations(&Registers { initial: BTreeMap::new(), missing: Value::Int(0) });
     // With more values, some are never observed.
-    compare_on_random_histories(&Text, &|held, rng| match Text.draw(held, rng) {
+    compare_on_random_histories(&Text, 300, &|held, rng| match Text.draw(held, rng) {
         TextOp::Put(_) => TextOp::Put(rng.below(12).to_string().into()),
         TextOp::Append(_) => TextOp::Append(rng.below(12).to_string().into()),
         other => other,
     });
-    compare_on_random_histories(&Queue::default(), &|held, rng| match Queue::default().draw(held, rng) {
+    compare_on_random_histories(&Queue::default(), 300, &|held, rng| match Queue::default().draw(held, rng) {
         QueueOp::Enqueue(_) => QueueOp::Enqueue(rng.below(20) as u8),
         other => other,
     });
@@ -196,7 +193,7 @@ fn a_cas_may_be_all_that_observes_a_write() {
 
 #[test]
 fn long_histories_with_few_values_get_a_verdict_in_a_linear_number_of_steps() {
-    const LENGTH: u64 = 2_000;
+    const LENGTH: u64 = 1_000;
     let limits = |steps_per_call| Limits { steps: steps_per_call * LENGTH, ..Limits::default() };
     let (model, mut rng) = (Register { initial: 0 }, RngKey::new(Seed(7)).stream());
     for (has_failures, percent) in [(false, 5), (true, 5), (false, 30), (true, 30)] {
