@@ -93,8 +93,8 @@ pub trait Model {
         None
     }
 
-    /// Whether `next` may need `unknown`, a call without a return, to take effect before it. `state` is the state before
-    /// the calls without a return that directly precede `next`.
+    /// Whether `next` may need `unknown`, a call without a return, to take effect before it. `state` is the state
+    /// before the calls without a return that directly precede `next`.
     ///
     /// The search tries such a call only if it may prepare a call that returned and can be next, directly or through
     /// other such calls. So it must be possible to leave out the rest, or to postpone them.

@@ -143,7 +143,10 @@ fn probe_states<M: Describe>(
         }
         let mut state = model.initial();
         let mut steps = Vec::with_capacity(found.len());
-        for call in found {
+        for (n, &call) in found.iter().enumerate() {
+            if found.get(n + 1).is_some_and(|&next| is_overwritten(&probe, &state, &probed[call], &probed[next].op)) {
+                continue;
+            }
             state = probe.step(&state, &probed[call].op).unwrap_or(state);
             if call == culprit {
                 known.push(state.clone());
@@ -159,4 +162,11 @@ fn probe_states<M: Describe>(
         }
     }
     (possible, false)
+}
+
+/// Whether a call has no return, and the next operation leads to the same state without it. The search passes through
+/// states that are known already, and a reader need not see the calls that led to those.
+fn is_overwritten<M: Model>(model: &M, state: &M::State, call: &Call<M::Op>, next: &M::Op) -> bool {
+    call.returned.is_none()
+        && model.step(state, &call.op).and_then(|after| model.step(&after, next)) == model.step(state, next)
 }
