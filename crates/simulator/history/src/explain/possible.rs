@@ -2,8 +2,8 @@
 
 use serde::Serialize;
 
-use super::{Describe, IndexedCalls, SearchBudget};
-use crate::linearizability::{Call, Model, Verdict, find_order};
+use super::{Describe, IndexedCalls, SearchBudget, without_indices};
+use crate::linearizability::{Call, Model, Unobserved, Verdict, find_order};
 
 /// Maximum number of states to search for. More would not help a reader.
 const MAX_STATES: usize = 8;
@@ -81,13 +81,45 @@ impl<M: Model> Model for Probe<'_, M> {
         }
     }
 
+    /// The probe may observe any call.
+    fn unobserved(&self, _calls: &[Call<Self::Op>]) -> Option<Unobserved> {
+        Some(Unobserved::default())
+    }
+
+    fn may_prepare(&self, state: &M::State, unknown: &Self::Op, next: &Self::Op) -> bool {
+        match (unknown, next) {
+            (Probed::Op(unknown), Probed::Op(next)) => self.0.may_prepare(state, unknown, next),
+            _ => true,
+        }
+    }
+
     fn heap_bytes(&self, state: &M::State) -> usize {
         self.0.heap_bytes(state)
     }
 }
 
-/// Returns the states that the culprit could have found, and whether they are all.
+/// Returns the states that the culprit could have found, and whether they are all. It leaves a part of the budget.
 pub(super) fn possible_states<M: Describe>(
+    model: &M,
+    calls: &IndexedCalls<M::Op>,
+    culprit: usize,
+    budget: &mut SearchBudget<'_>,
+) -> (Vec<Possible>, bool) {
+    let (possible, is_all) = budget.with_half(|budget| probe_states(model, calls, culprit, budget));
+    if is_all || !possible.is_empty() {
+        return (possible, is_all);
+    }
+    // Without the calls that nothing observed, the search is easier, but it misses the states that they lead to.
+    let Some(unobserved) = model.unobserved(&without_indices(calls)).filter(|found| !found.calls.is_empty()) else {
+        return (possible, false);
+    };
+    let kept = (0..calls.len()).filter(|call| !unobserved.calls.contains(call));
+    let observed: IndexedCalls<M::Op> = kept.map(|call| calls[call].clone()).collect();
+    let culprit = culprit - unobserved.calls.iter().filter(|&&call| call < culprit).count();
+    (budget.with_half(|budget| probe_states(model, &observed, culprit, budget)).0, false)
+}
+
+fn probe_states<M: Describe>(
     model: &M,
     calls: &IndexedCalls<M::Op>,
     culprit: usize,
@@ -111,7 +143,10 @@ pub(super) fn possible_states<M: Describe>(
         }
         let mut state = model.initial();
         let mut steps = Vec::with_capacity(found.len());
-        for call in found {
+        for (n, &call) in found.iter().enumerate() {
+            if found.get(n + 1).is_some_and(|&next| is_overwritten(&probe, &state, &probed[call], &probed[next].op)) {
+                continue;
+            }
             state = probe.step(&state, &probed[call].op).unwrap_or(state);
             if call == culprit {
                 known.push(state.clone());
@@ -127,4 +162,11 @@ pub(super) fn possible_states<M: Describe>(
         }
     }
     (possible, false)
+}
+
+/// Whether a call has no return, and the next operation leads to the same state without it. The search passes through
+/// states that are known already, and a reader need not see the calls that led to those.
+fn is_overwritten<M: Model>(model: &M, state: &M::State, call: &Call<M::Op>, next: &M::Op) -> bool {
+    call.returned.is_none()
+        && model.step(state, &call.op).and_then(|after| model.step(&after, next)) == model.step(state, next)
 }
