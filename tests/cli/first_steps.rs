@@ -78,6 +78,9 @@ fn every_scenario_of_the_repository_is_listed() {
     let listed = lab.run(&["list", "scenarios"]).out;
     for folder in fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios")).unwrap() {
         let folder = folder.unwrap();
+        if !folder.path().is_dir() {
+            continue;
+        }
         if ["program", "maelstrom"].iter().any(|name| folder.file_name() == *name)
             && cfg!(not(all(target_os = "linux", target_arch = "x86_64")))
         {
@@ -243,7 +246,7 @@ fn the_help_begins_with_the_everyday_commands_and_its_examples_work() {
     assert!(lab.run(&["gate", "--help"]).out.contains("--seeds") && lab.run(&["-h"]).out.contains("Examples:"));
 
     let examples: Vec<&str> = section("Examples:").filter_map(|line| line.strip_prefix("  seedstorm ")).collect();
-    let [gate, replay, sweep, "test -- pytest"] = examples[..] else { panic!("{examples:?}") };
+    let [gate, replay, sweep, "list sweeps", "test -- pytest"] = examples[..] else { panic!("{examples:?}") };
     assert_eq!(lab.run(&sweep.split(' ').chain(["--seeds", "1"]).collect::<Vec<_>>()).code, 0);
     assert_eq!(lab.run(&gate.split(' ').collect::<Vec<_>>()).code, 1);
     // The shell expands the pattern, and `replay` takes one file.

@@ -55,3 +55,26 @@ fn the_error_for_a_topic_names_what_is_built_in() {
         assert_refused(&lab, command, advice);
     }
 }
+
+#[test]
+fn guessed_names_lead_only_to_what_the_protocol_has() {
+    let lab = Sandbox::new();
+    for (command, advice) in [
+        ("run ring --set r=1", "did you mean params.read?"),
+        ("run ring --set params.write_quorum=1", "did you mean params.write?"),
+        ("run raft --set r=1", "`list questions --protocol raft`"),
+        ("run raft --set duplicates=10%", "did you mean network.duplicate?"),
+        ("run 2pc --set participants=5", "did you mean nodes?"),
+        ("run heartbeat --set threshold=8", "no such setting; the protocol has params.detector"),
+        ("run primary_backup --set params.mode=async", "no such setting; the protocol has params."),
+        ("run pbft", "the built-in protocols are"),
+        ("run 2pc/partition", "two_phase/partitions is built in"),
+        ("run raft/partition", "raft/flapping"),
+        ("sweep sweeps/blocking", "the sweep sweeps/commitment"),
+    ] {
+        assert_refused(&lab, command, advice);
+    }
+    for command in ["run Raft", "run heartbeat --set params.detector=phi", "new 2pc", "list settings --protocol 2pc"] {
+        assert_eq!(run(&lab, command).code, 0, "{command}");
+    }
+}

@@ -82,7 +82,9 @@ fn the_schema_accepts_every_included_scenario() {
     }
     let folders = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios")).unwrap();
     let (sweeps, scenarios): (Vec<PathBuf>, Vec<PathBuf>) = folders
-        .flat_map(|folder| fs::read_dir(folder.unwrap().path()).unwrap().map(|file| file.unwrap().path()))
+        .map(|folder| folder.unwrap().path())
+        .filter(|folder| folder.is_dir())
+        .flat_map(|folder| fs::read_dir(folder).unwrap().map(|file| file.unwrap().path()))
         .filter(|path| path.extension().is_some_and(|extension| extension == "json"))
         .partition(|path| path.parent().unwrap().ends_with("sweeps"));
     for (kind, paths) in [("sweeps", sweeps), ("scenarios", scenarios)] {
@@ -99,4 +101,14 @@ fn the_schema_accepts_every_included_scenario() {
             assert!(matches!(errors, [None, Some(_)]), "{}: {errors:?}", path.display());
         }
     }
+}
+
+#[test]
+fn the_overview_fits_on_one_screen_and_leads_to_every_list() {
+    let overview = said(&["list"]);
+    assert!(overview.lines().count() < 24 && overview.lines().all(|line| line.chars().count() <= 80), "{overview}");
+    assert!(overview.contains("\n  raft ") && !overview.contains("..."), "{overview}");
+    let help = said(&["list", "--help"]);
+    let lists: Vec<&str> = help.lines().filter_map(|line| line.trim().strip_prefix("- ")?.split(':').next()).collect();
+    assert!(lists.len() > 5 && lists.iter().all(|what| overview.contains(&format!("list {what}"))), "{lists:?}");
 }

@@ -1,5 +1,7 @@
 //! Tests of the command line. They run the real program in a temporary directory.
 
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod advice;
 mod anchors;
 mod browser;
 mod bugs;
@@ -27,9 +29,11 @@ mod lab;
 mod list;
 mod losses;
 mod maelstrom;
+mod named_faults;
 mod panic;
 mod portable;
 mod programs;
+mod questions;
 mod ready;
 mod recorded;
 mod replay;

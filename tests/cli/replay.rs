@@ -29,7 +29,7 @@ fn replay_edited(lab: &Sandbox, change: impl FnOnce(&mut Value)) -> ProgramOutpu
 fn a_run_of_every_scenario_can_be_saved_and_replayed() {
     let paths = |folder: &Path| std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
     let folders = paths(&Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios"));
-    let folders = folders.filter(|folder| !folder.ends_with("sweeps"));
+    let folders = folders.filter(|folder| folder.is_dir() && !folder.ends_with("sweeps"));
     // A million nodes take too long. `tests/protocols/failure_detectors.rs` runs them.
     let files = folders.flat_map(|folder| paths(&folder)).filter(|file| !file.ends_with("million.json"));
     // These take many seconds for each run. `servers.rs` repeats their runs in another process.

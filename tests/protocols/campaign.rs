@@ -16,7 +16,7 @@ fn scenarios() -> Vec<PathBuf> {
     for folder in std::fs::read_dir(root).unwrap() {
         let folder = folder.unwrap().path();
         // `tests/cli/programs.rs` runs those of installed programs, and `explore.rs` the models.
-        if ["sweeps", "explore", "program", "maelstrom"].iter().any(|name| folder.ends_with(name)) {
+        if !folder.is_dir() || ["sweeps", "explore", "program", "maelstrom"].iter().any(|name| folder.ends_with(name)) {
             continue;
         }
         files.extend(std::fs::read_dir(folder).unwrap().map(|file| file.unwrap().path()));

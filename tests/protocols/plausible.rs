@@ -114,7 +114,8 @@ fn scenarios_in(file: &Path) -> Vec<Document> {
 #[test]
 fn shipped_scenarios_keep_their_liveness_phase() {
     let folders = std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios")).unwrap();
-    let files = folders.flat_map(|folder| std::fs::read_dir(folder.unwrap().path()).unwrap());
+    let folders = folders.map(|folder| folder.unwrap().path()).filter(|folder| folder.is_dir());
+    let files = folders.flat_map(|folder| std::fs::read_dir(folder).unwrap());
     let documents = files.flat_map(|file| scenarios_in(&file.unwrap().path()));
     let (mut checked, mut changed) = (0, Vec::new());
     for document in documents.filter(|it| it.value()["settle_delay"].is_null() && it.value()["max_seeds"].is_null()) {

@@ -2,6 +2,7 @@
 //!
 //! Only a program can contain them. If the library did, each edit of the guide would compile the library anew.
 
+mod questions;
 mod topics;
 
 use std::collections::BTreeMap;
@@ -9,6 +10,7 @@ use std::path::Path;
 use std::sync::OnceLock;
 
 use crate::formats;
+pub use questions::{Question, questions};
 use seedstorm_base::suggest::closest_name;
 use seedstorm_kernel::scenario::{Document, ScenarioError};
 pub use topics::common_words;
@@ -54,13 +56,15 @@ pub fn pages() -> impl Iterator<Item = (&'static str, &'static str)> {
 /// The name of a protocol in scenario files, for a name that people use.
 #[must_use]
 pub fn protocol_name(word: &str) -> &str {
-    match word {
-        "2pc" | "2PC" | "two-phase" | "two-phase-commit" | "two_phase_commit" => "two_phase",
-        "3pc" | "3PC" | "three-phase" | "three-phase-commit" | "three_phase_commit" => "three_phase",
+    match word.to_lowercase().replace('-', "_").as_str() {
+        "2pc" | "two_phase" | "two_phase_commit" => "two_phase",
+        "3pc" | "three_phase" | "three_phase_commit" => "three_phase",
         "heartbeats" => "heartbeat",
-        "multi-paxos" | "multipaxos" => "multi_paxos",
-        "primary-backup" => "primary_backup",
-        other => other,
+        "multi_paxos" | "multipaxos" => "multi_paxos",
+        "primary_backup" => "primary_backup",
+        "paxos" => "paxos",
+        "raft" => "raft",
+        _ => word,
     }
 }
 
@@ -165,13 +169,20 @@ fn unknown_word(word: &str) -> String {
     let file = closest_name(word, files.iter().filter_map(|file| file.file_stem()?.to_str()))
         .and_then(|near| files.iter().find(|file| file.file_stem().is_some_and(|stem| stem == near)))
         .map_or_else(String::new, |file| format!(" (did you mean {}?)", file.display()));
-    let on_topic = topics::search(protocol_name(&word.to_lowercase()), &entries());
-    let built_in = on_topic.map(|found| format!("; built in on this topic: {found} (see `list scenarios`)"));
-    let built_in = built_in.or_else(|| hint(word).filter(|_| file.is_empty())).unwrap_or_else(|| {
+    let built_in = on_topic(word, &entries()).or_else(|| hint(word).filter(|_| file.is_empty())).unwrap_or_else(|| {
         let names: Vec<&str> = scenarios().filter_map(|(name, _)| name.strip_suffix("/default")).collect();
-        format!("; the built-in protocols are {} (see `list scenarios`)", names.join(", "))
+        format!("; the built-in protocols are {} {SEE_ALSO}", names.join(", "))
     });
     format!("there is no such file{file}{built_in}")
+}
+
+/// Where to look after a name that is not built in.
+const SEE_ALSO: &str = "(see `list questions` and `list scenarios`)";
+
+/// Names those of these entries that are about a topic.
+fn on_topic(topic: &str, entries: &[Entry]) -> Option<String> {
+    let found = topics::search(protocol_name(topic), entries)?;
+    Some(format!("; built in on this topic: {found} {SEE_ALSO}"))
 }
 
 /// Everything that can be run by its name.
@@ -179,9 +190,12 @@ fn entries() -> Vec<Entry> {
     let protocols = PROTOCOLS.get().into_iter().flatten();
     let protocols = protocols.filter(|(name, _)| text(&format!("scenarios/{name}/default.json")).is_some());
     let protocols = protocols.map(|&(name, about)| Entry { kind: Kind::Protocol, name, about: about.to_owned() });
+    let questions = questions();
     let scenarios = scenarios().filter_map(|(name, text)| {
         let kind = if name.starts_with("sweeps/") { Kind::Sweep } else { Kind::Scenario };
-        Some(Entry { kind, name, about: Document::parse(text).ok()?.value()["about"].as_str()?.to_owned() })
+        let mut about = Document::parse(text).ok()?.value()["about"].as_str()?.to_owned();
+        about.extend(questions.iter().filter(|it| it.name == name).flat_map(|it| [" ", it.question]));
+        Some(Entry { kind, name, about })
     });
     protocols.chain(scenarios).collect()
 }
@@ -189,14 +203,36 @@ fn entries() -> Vec<Entry> {
 /// Names the built-in scenario that a missing file probably stands for.
 fn hint(word: &str) -> Option<String> {
     let names = || scenarios().map(|(name, _)| name.strip_suffix("/default").unwrap_or(name));
-    let near = match word.strip_suffix(".json") {
-        Some(file) => names().find(|name| {
-            let file = file.strip_prefix("scenarios/").unwrap_or(file);
-            *name == file.strip_suffix("/default").unwrap_or(file)
-        }),
-        None => closest_name(word, names()).or_else(|| names().find(|name| name.split('/').next() == Some(word))),
-    };
-    Some(format!("; {} is built in (see `list scenarios`)", near?))
+    if let Some(file) = word.strip_suffix(".json") {
+        let file = file.strip_prefix("scenarios/").unwrap_or(file);
+        return names().find(|name| *name == file.strip_suffix("/default").unwrap_or(file)).map(is_built_in);
+    }
+    if let Some(hint) = word.split_once('/').and_then(|(folder, own)| hint_in(protocol_name(folder), own)) {
+        return Some(hint);
+    }
+    // A word of the same length, such as `pbft`, can be as near to `raft` as a misspelling is.
+    let near = closest_name(word, names()).filter(|near| near.get(..1) == word.to_lowercase().get(..1));
+    near.or_else(|| names().find(|name| name.split('/').next() == Some(word))).map(is_built_in)
+}
+
+/// Names what a built-in directory has in place of `word`. `None` if there is no such directory.
+fn hint_in(folder: &str, word: &str) -> Option<String> {
+    let own_name = |name: &'static str| name.strip_prefix(folder)?.strip_prefix('/');
+    let own_names: Vec<&str> = scenarios().filter_map(|(name, _)| own_name(name)).collect();
+    if own_names.is_empty() {
+        return None;
+    }
+    let misspelt = closest_name(word, own_names).filter(|near| near.get(..3) == word.get(..3));
+    if let Some(near) = misspelt {
+        return Some(is_built_in(&format!("{folder}/{near}")));
+    }
+    let mut entries = entries();
+    entries.retain(|entry| own_name(entry.name).is_some());
+    Some(on_topic(word, &entries).unwrap_or_else(|| format!("; no such name is built in {SEE_ALSO}")))
+}
+
+fn is_built_in(name: &str) -> String {
+    format!("; {name} is built in (see `list scenarios`)")
 }
 
 /// The names of the pages of the guide.

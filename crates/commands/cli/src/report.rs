@@ -13,6 +13,7 @@ mod ledger;
 pub mod listing;
 pub mod perfetto;
 mod phrases;
+pub(crate) mod question_list;
 mod restarts;
 pub mod run;
 pub(crate) mod scenario_list;

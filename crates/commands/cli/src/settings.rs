@@ -4,6 +4,7 @@
 mod alternatives;
 mod conflicts;
 mod known_paths;
+mod named_faults;
 mod node_settings;
 mod short_names;
 #[cfg(test)]
@@ -16,6 +17,7 @@ use serde_json::Value;
 
 pub(crate) use conflicts::{give_way, given_times};
 pub(crate) use known_paths::{KnownPaths, OTHER_NAMES};
+pub(crate) use named_faults::{PlainScenario, named_kinds, plain_scenario};
 use node_settings::{inherit, own_setting};
 use seedstorm_application::spec::PROTOCOL;
 use seedstorm_base::time::Span;

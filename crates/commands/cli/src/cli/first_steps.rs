@@ -15,7 +15,7 @@ const STEPS: &[(&str, &str)] = &[
     ("run raft", "Run the built-in Raft once, with random faults"),
     ("sweep raft --vary loss=0%..30%", "Sweep a fault rate into charts"),
     ("gate raft --bug no-log-check --seeds 50 --open", "Inject a bug, find it, shrink it, and open the HTML report"),
-    ("list scenarios", "List the built-in scenarios (`list bugs` lists the injectable bugs)"),
+    ("list questions", "See which command answers which textbook question"),
     ("new raft > mine.json", "Write a scenario to edit"),
     ("cluster --help", "Test your replicated store, from the start lines of its nodes"),
     ("test -- pytest", "Find bugs and flaky tests with the test command that you have"),
@@ -32,7 +32,7 @@ const OTHER_NAMES: &[(&str, &[&str])] = &[
     ("shrink", &["minimize", "minimise", "reduce"]),
     ("sweep", &["plot", "chart", "bench", "compare"]),
     ("history", &["analyze", "analyse"]),
-    ("list", &["ls", "scenarios", "protocols"]),
+    ("list", &["ls"]),
     ("new", &["create", "generate"]),
     ("guide", &["doc", "docs", "man", "manual", "book", "tutorial"]),
 ];
@@ -60,6 +60,7 @@ pub(super) fn with_right_command(mut error: clap::Error, words: &[OsString], run
             )
         }
         ErrorKind::UnknownArgument => guessed_options::meant(words, runners).map(question),
+        ErrorKind::InvalidValue if word == "list" => meant_by_list(words, runners).map(question),
         // Another command is no remedy for a wrong value.
         ErrorKind::InvalidValue | ErrorKind::ValueValidation => {
             guessed_options::meant(words, runners).filter(|meant| meant.starts_with(word)).map(question)
@@ -82,12 +83,24 @@ pub(super) fn with_right_command(mut error: clap::Error, words: &[OsString], run
     error
 }
 
+/// The command for a word that `list` does not know, such as the name of a protocol.
+fn meant_by_list(words: &[OsString], runners: &[&dyn Runner]) -> Option<String> {
+    let word = shipped::protocol_name(words.get(2)?.to_str()?);
+    if ["metrics", "measures"].contains(&word) {
+        return Some("guide measures".to_owned());
+    }
+    runners.iter().any(|runner| runner.name() == word).then(|| format!("list --protocol {word}"))
+}
+
 fn meant(word: &str) -> Option<String> {
     if [".json", ".yaml", ".yml"].iter().any(|ending| word.ends_with(ending))
         || shipped::scenario(Path::new(word)).is_some()
     {
         let command = if word.ends_with(".reproducer.json") { "replay" } else { "run" };
         return Some(format!("{command} {}", quote(word)));
+    }
+    if ["questions", "sweeps", "scenarios", "protocols"].contains(&word) {
+        return Some(format!("list {word}"));
     }
     let all = super::command();
     let names = all.get_subcommands().filter(|command| !command.is_hide_set()).map(clap::Command::get_name);

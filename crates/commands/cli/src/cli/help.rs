@@ -47,7 +47,7 @@ const GROUPS: &[(&str, &[(&str, &str)])] = &[
         "Look things up",
         &[
             ("guide", "Read or search the guide"),
-            ("list", "List built-in scenarios, protocols, properties, bugs and faults"),
+            ("list", "List questions, sweeps, scenarios, protocols, bugs and faults"),
             ("schema", "Print the JSON schema of scenario files or of sweep files"),
             ("help", "Print the options of a command, as `COMMAND --help` does"),
         ],
@@ -60,6 +60,9 @@ const EXAMPLES: &str = "  seedstorm gate raft --bug no-log-check --seeds 50
       Repeat that run, and open its HTML report.
   seedstorm sweep raft --vary loss=0%..30%
       Chart how the built-in Raft copes with lost messages.
+  seedstorm list sweeps
+      See which prepared sweep answers which textbook question.
+      `list questions` also has scenarios, and the answers.
   seedstorm test -- pytest
       Run your tests under the timing of a busy machine, and with broken calls.";
 

@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 use std::thread;
 
 use crate::options::run_output::check_overwrite;
-use crate::options::scenario_files::{files, note_built_in, sweep_error};
+use crate::options::scenario_files::{check_is_scenario, files, note_built_in};
 use crate::terminal::console::Console;
 use crate::terminal::error::CliError;
 use crate::terminal::exit::Exit;
@@ -147,7 +147,7 @@ fn profiles<'e>(
         let document = seedstorm_campaign::shipped::load(&file)?;
         if is_sweep(&document) {
             if args.paths.contains(&file) {
-                return Err(document.add_place(sweep_error()).into());
+                check_is_scenario(&document)?;
             }
             continue;
         }

@@ -1,8 +1,9 @@
-//! `list`: lists scenarios, protocols, properties, bugs and faults.
+//! `list`: lists questions, sweeps, scenarios, protocols, properties, bugs and faults.
 
 use clap::ValueEnum;
 
 use crate::report::listing::{self, Listing, ListingPart};
+use crate::report::question_list::QuestionList;
 use crate::report::scenario_list::ScenarioList;
 use crate::terminal::console::Console;
 use crate::terminal::error::CliError;
@@ -10,11 +11,12 @@ use crate::terminal::exit::Exit;
 use crate::terminal::shell::command;
 use seedstorm_base::suggest::unknown_name;
 use seedstorm_campaign::runner::{MISSING_PROTOCOLS, Runner};
+use seedstorm_campaign::shipped::protocol_name;
 
-/// List built-in scenarios, protocols, properties, bugs and faults
+/// List built-in questions, sweeps, scenarios, protocols, properties, bugs and faults
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// What to list in detail [default: an overview with names only]
+    /// What to list in detail [default: the protocols, on one screen]
     what: Option<What>,
     /// List only this protocol
     #[arg(long, value_name = "NAME")]
@@ -26,11 +28,17 @@ pub(crate) struct Args {
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum What {
+    /// Textbook questions, each with the command that answers it, and the answer
+    Questions,
+    /// Prepared sweeps, each with the question that it answers
+    Sweeps,
     /// Built-in scenarios, grouped by protocol
     Scenarios,
     /// Protocols, with their node groups and settings
+    #[value(aliases = ["settings", "params"])]
     Protocols,
     /// Properties, with what each one checks
+    #[value(alias = "invariants")]
     Properties,
     /// Bugs that can be injected
     Bugs,
@@ -38,42 +46,86 @@ enum What {
     Faults,
 }
 
-impl What {
-    fn part(self) -> Option<ListingPart> {
-        match self {
-            Self::Scenarios => None,
-            Self::Protocols => Some(ListingPart::Protocols),
-            Self::Properties => Some(ListingPart::Properties),
-            Self::Bugs => Some(ListingPart::Bugs),
-            Self::Faults => Some(ListingPart::Faults),
-        }
-    }
-}
+/// The lists that the overview leads to.
+const FURTHER: [(&str, &str); 6] = [
+    ("list questions", "textbook questions, with commands and answers"),
+    ("list sweeps", "prepared sweeps, and the question of each"),
+    ("list scenarios", "scenarios for `run` and `gate`"),
+    ("list protocols", "the settings of each protocol, for --set"),
+    ("list properties", "what is checked; `list bugs` has bugs to inject"),
+    ("list faults", "kinds of fault, and shapes of partitions"),
+];
 
 pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
     let runners = select_protocols(args.protocol.as_deref(), runners)?;
-    if matches!(args.what, Some(What::Scenarios)) {
-        return Ok(list_scenarios(&runners, console));
-    }
-    let listing = Listing::of(&runners, args.what.and_then(What::part));
-    if args.json {
-        console.print_json(&listing);
-    } else if args.what.is_some() {
-        console.print(&listing::text(&listing, console.format()));
-    } else {
-        console.print(&listing::names_text(&listing, console.format()));
-        console.print(&format!("\nDetails: {}\n", command("list scenarios|protocols|properties|bugs|faults")));
+    match args.what {
+        Some(What::Questions) => list_questions(&runners, console),
+        Some(What::Sweeps) => list_sweeps(&runners, console),
+        Some(What::Scenarios) => list_scenarios(&runners, console),
+        Some(What::Protocols) => list_part(ListingPart::Protocols, &runners, console),
+        Some(What::Properties) => list_part(ListingPart::Properties, &runners, console),
+        Some(What::Bugs) => list_part(ListingPart::Bugs, &runners, console),
+        Some(What::Faults) => list_part(ListingPart::Faults, &runners, console),
+        None => list_overview(args.protocol.is_some(), &runners, console),
     }
     if runners.is_empty() {
         console.print_note(&format!("this program has no protocols{MISSING_PROTOCOLS}"));
     }
-    if cfg!(not(feature = "schema")) && matches!(args.what, Some(What::Protocols | What::Faults)) {
-        console.print_note("descriptions of settings and shapes need seedstorm's feature \"schema\"");
-    }
     Ok(Exit::Holds)
 }
 
-fn list_scenarios(runners: &[&dyn Runner], console: &mut Console) -> Exit {
+fn list_overview(is_of_one_protocol: bool, runners: &[&dyn Runner], console: &mut Console) {
+    let listing = Listing::of(runners, None);
+    if console.is_json() {
+        return console.print_json(&listing);
+    }
+    let text = if is_of_one_protocol { listing::names_text } else { listing::overview_text };
+    console.print(&text(&listing, console.format()));
+    console.print("\nMore, also for one protocol with --protocol NAME:\n");
+    for (words, what) in FURTHER {
+        console.print(&format!("  {}  {what}\n", command(&format!("{words:15}"))));
+    }
+}
+
+fn list_part(part: ListingPart, runners: &[&dyn Runner], console: &mut Console) {
+    let listing = Listing::of(runners, Some(part));
+    if console.is_json() {
+        console.print_json(&listing);
+    } else {
+        console.print(&listing::text(&listing, console.format()));
+    }
+    if cfg!(not(feature = "schema")) && matches!(part, ListingPart::Protocols | ListingPart::Faults) {
+        console.print_note("descriptions of settings and shapes need seedstorm's feature \"schema\"");
+    }
+}
+
+fn list_questions(runners: &[&dyn Runner], console: &mut Console) {
+    let list = QuestionList::of(&ScenarioList::of(runners));
+    if console.is_json() {
+        console.print_json(&list);
+    } else if list.questions.is_empty() {
+        console.print_note(&format!("no questions are built in for this; see `{}`", command("list scenarios")));
+    } else {
+        console.print(&list.answers_text(console.format(), command));
+    }
+}
+
+fn list_sweeps(runners: &[&dyn Runner], console: &mut Console) {
+    let mut sweeps = ScenarioList::of(runners);
+    sweeps.scenarios.retain(|entry| entry.sweep);
+    let list = QuestionList::of(&sweeps);
+    if console.is_json() {
+        console.print_json(&list);
+    } else if let Some(first) = list.questions.first() {
+        console.print(&list.names_text(console.format()));
+        let [run, answers] = [first.arguments, "list questions"].map(command);
+        console.print(&format!("\nRun one:  {run}\nAnswers:  {answers}\n"));
+    } else {
+        console.print_note(&format!("no sweeps are prepared for this; see `{}`", command("sweep --help")));
+    }
+}
+
+fn list_scenarios(runners: &[&dyn Runner], console: &mut Console) {
     let list = ScenarioList::of(runners);
     if console.is_json() {
         console.print_json(&list);
@@ -84,12 +136,12 @@ fn list_scenarios(runners: &[&dyn Runner], console: &mut Console) -> Exit {
     } else {
         console.print_note(&format!("no scenarios are built in; `{}` writes one", command("new PROTOCOL")));
     }
-    Exit::Holds
 }
 
 fn select_protocols<'e>(name: Option<&str>, runners: &[&'e dyn Runner]) -> Result<Vec<&'e dyn Runner>, CliError> {
     let Some(name) = name else { return Ok(runners.to_vec()) };
-    let found: Vec<_> = runners.iter().copied().filter(|runner| runner.name() == name).collect();
+    let found: Vec<_> =
+        runners.iter().copied().filter(|runner| [name, protocol_name(name)].contains(&runner.name())).collect();
     if found.is_empty() {
         let message =
             unknown_name(&format!("there is no protocol {name:?}"), name, runners.iter().map(|runner| runner.name()));

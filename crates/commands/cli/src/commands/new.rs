@@ -20,7 +20,7 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
-    let word = args.protocol.as_str();
+    let word = shipped::protocol_name(&args.protocol);
     let built_in = |name: &str| {
         let scenario = shipped::text(&format!("scenarios/{name}.json"));
         let scenario = scenario.map(|text| shipped::with_included_files(name, text));

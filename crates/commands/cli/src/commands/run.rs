@@ -13,6 +13,9 @@ use seedstorm_campaign::runner::Runner;
 
 /// Run one seed of a scenario and report the result
 ///
+/// The name of a protocol, such as raft, stands for its bug hunt, in which each seed draws faults and settings. `list
+/// questions` has scenarios for particular questions.
+///
 /// If a property is violated, seedstorm writes a reproducer file, which `replay` can run again.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {

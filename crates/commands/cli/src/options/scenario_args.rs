@@ -6,8 +6,8 @@ use super::bug_hunts::check_bug;
 use super::fault_level::FaultLevelArgs;
 use super::only::OnlyArgs;
 use super::scenario_files::{check_is_scenario, load_or_read, note_built_in_file, note_origin};
-use super::set_args::SetArgs;
-use super::single_run::{Options, prepare, run};
+use super::set_args::{Runs, SetArgs};
+use super::single_run::{Options, prepare, run_prepared};
 use super::state_args::StateArgs;
 use super::visit::VisitArgs;
 use crate::terminal::console::Console;
@@ -45,7 +45,9 @@ impl ScenarioArgs {
         note_origin(&document, console);
         note_built_in_file(path, console);
         self.faults.apply(&mut document)?;
-        self.settings.apply(&mut document, runners)?.iter().for_each(|note| console.print_note(note));
+        for note in self.settings.apply_for(Runs::One, self.bug.as_deref(), &mut document, runners)? {
+            console.print_note(&note);
+        }
         let runner = runner_for(runners, &document)?;
         if let Some(bug) = &self.bug {
             check_bug(bug, runner, &document)?;
@@ -63,14 +65,14 @@ impl ScenarioArgs {
         console: &mut Console,
     ) -> Result<Exit, CliError> {
         let (runner, document) = self.load(path, runners, console)?;
-        let words = self.words("run", path);
+        let mut prepared = prepare(runner, &document, options, self.words("run", path))?;
         if visit.is_requested() {
-            let prepared = prepare(runner, &document, options, words)?;
             let first =
                 || Ok(prepared.request().run(RunOptions::default())?.outcome.violation.map(|violation| violation.at));
             return visit.execute(prepared.request(), (&first, None), &options.output, console);
         }
-        run((runner, &document), words, (options, state), None, console)
+        prepared.named_faults = self.settings.named_faults();
+        run_prepared(prepared, &document, (options, state), None, console)
     }
 
     /// The words of the command `name` with this scenario and these options.

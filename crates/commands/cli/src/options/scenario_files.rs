@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use crate::report::files::REPRODUCER_SUFFIX;
 use crate::sweep::is_sweep;
 use crate::terminal::console::Console;
+use crate::terminal::shell::{command, quote};
 use seedstorm_application::roles;
 use seedstorm_application::stored::include_files;
 use seedstorm_campaign::campaign::{FREQUENCIES_FILE, UnusableFile};
@@ -14,25 +15,28 @@ use seedstorm_campaign::formats::{has_version_line, is_yaml, is_yaml_scenario};
 use seedstorm_campaign::shipped;
 use seedstorm_kernel::scenario::{Document, Scenario, ScenarioError};
 
-/// The error of a command that runs scenarios and is given a sweep.
-pub(crate) fn sweep_error() -> ScenarioError {
-    ScenarioError::new("", "this is a sweep, not a scenario; run it with `seedstorm sweep`")
-}
-
 /// Refuses the other files that seedstorm reads or writes, and says what each is for.
 pub(crate) fn check_is_scenario(document: &Document) -> Result<(), ScenarioError> {
     let has = |field: &str| document.protocol().is_none() && document.value().get(field).is_some();
+    let with_file = |words: &str| {
+        let file = document.file().filter(|&file| file != STANDARD_INPUT).unwrap_or("FILE");
+        command(&format!("{words} {}", quote(file)))
+    };
     let message = match () {
         () if has("cells") => {
-            "these are the results of a sweep, not a scenario; their report is index.html in the same directory"
+            "these are the results of a sweep, not a scenario; their report is index.html in the same directory".into()
         }
-        () if is_sweep(document) => return Err(document.add_place(sweep_error())),
-        () if has("plan") => {
-            "this is a reproducer, not a scenario; run it with `seedstorm replay`, or give its directory to `gate` with \
-             --corpus"
+        () if is_sweep(document) => format!("this is a sweep, not a scenario; run it with `{}`", with_file("sweep")),
+        () if has("plan") => format!(
+            "this is a reproducer, not a scenario; run it with `{}`, or give its directory to `gate` with --corpus",
+            with_file("replay")
+        ),
+        () if has("profiles") => {
+            format!("this is a kill matrix, not a scenario; print it with `{}`", with_file("bugs --matrix"))
         }
-        () if has("profiles") => "this is a kill matrix, not a scenario; print it with `seedstorm bugs --matrix`",
-        () if has("scenarios") => "these are the results of a gate, not a scenario; print them with `seedstorm merge`",
+        () if has("scenarios") => {
+            format!("these are the results of a gate, not a scenario; print them with `{}`", with_file("merge"))
+        }
         () => return Ok(()),
     };
     Err(document.add_place(ScenarioError::new("", message)))

@@ -4,15 +4,17 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use crate::settings::{self, Changes, Crashes, KnownPaths, PlainFault};
-use crate::terminal::shell::quote;
+use crate::settings::{self, Changes, Crashes, KnownPaths, PlainFault, PlainScenario};
+use crate::terminal::shell::{command, quote};
 use seedstorm_application::settings::FaultLevel;
 use seedstorm_application::spec::PROTOCOL;
 use seedstorm_base::json;
+use seedstorm_base::rng::Seed;
 use seedstorm_campaign::application_grid::has_implicit_level;
-use seedstorm_campaign::runner::{Runner, runner_for};
+use seedstorm_campaign::runner::{Runner, prepare, runner_for};
 use seedstorm_campaign::shipped;
 use seedstorm_kernel::scenario::{Document, ScenarioError};
+use seedstorm_model::fault::FaultKind;
 
 #[derive(Debug, Default, clap::Args)]
 pub(crate) struct SetArgs {
@@ -22,6 +24,16 @@ pub(crate) struct SetArgs {
     #[arg(long, value_name = "NAME=VALUE", value_parser = Assignment::parse)]
     pub(crate) set: Vec<Assignment>,
 }
+
+/// How many seeds a command runs.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Runs {
+    One,
+    Many,
+}
+
+/// The option that gives every run each of its kinds of fault.
+pub(crate) const AT_LEAST_ONCE: &str = "--set faults.at_least_once=true";
 
 /// One `NAME=VALUE`.
 #[derive(Clone, Debug)]
@@ -73,13 +85,64 @@ impl SetArgs {
         Ok(())
     }
 
-    /// Changes a scenario. Returns notes about its new faults.
+    fn changes(&self) -> Vec<(&String, &Value)> {
+        self.set.iter().map(|it| (&it.name, &it.value)).collect()
+    }
+
+    /// The kinds of random fault that these settings are about.
+    pub(crate) fn named_faults(&self) -> Vec<FaultKind> {
+        let named = settings::named_kinds(&self.changes());
+        FaultKind::ALL.iter().copied().filter(|kind| named.contains(kind.name())).collect()
+    }
+
+    /// Changes a scenario for many seeds. Returns notes about its new faults.
     pub(crate) fn apply(&self, document: &mut Document, runners: &[&dyn Runner]) -> Result<Vec<String>, ScenarioError> {
+        let bug = document.value()["bug"].as_str().map(str::to_owned);
+        self.apply_for(Runs::Many, bug.as_deref(), document, runners)
+    }
+
+    /// As [`apply`](Self::apply), for these runs with this injected bug.
+    pub(crate) fn apply_for(
+        &self,
+        runs: Runs,
+        bug: Option<&str>,
+        document: &mut Document,
+        runners: &[&dyn Runner],
+    ) -> Result<Vec<String>, ScenarioError> {
+        let mut notes = self.change(document, runners)?;
+        if let Some(plain) = settings::plain_scenario(document, &self.changes())
+            && let Some(words) = self.words_for(&plain, runs, runners)
+        {
+            let bug = bug.map_or_else(String::new, |bug| format!(" --bug {}", quote(bug)));
+            let (file, words) = (document.file().unwrap_or_default(), command(&(words + &bug)));
+            notes.push(format!("{file} {}; for only the faults that you name, use `{words}`", plain.reason));
+        }
+        Ok(notes)
+    }
+
+    /// The arguments that run these settings in a plain scenario, if they are valid there.
+    fn words_for(&self, plain: &PlainScenario, runs: Runs, runners: &[&dyn Runner]) -> Option<String> {
+        let all = Self::stored(&[self.texts(), plain.without.clone()].concat()).ok()?;
+        let mut document = plain.document.clone();
+        all.change(&mut document, runners).ok()?;
+        let (scenario, plan) = prepare(runner_for(runners, &document).ok()?, &document, Seed(0)).ok()?;
+        let is_missing = |kind: &FaultKind| {
+            scenario.faults.includes(*kind) && plan.timeline.iter().all(|entry| entry.kind.kind() != *kind)
+        };
+        let words = format!("{}{}", document.file()?, all.suffix());
+        Some(match runs {
+            Runs::Many => format!("gate {words}"),
+            Runs::One if self.named_faults().iter().any(is_missing) => format!("run {words} {AT_LEAST_ONCE}"),
+            Runs::One => format!("run {words}"),
+        })
+    }
+
+    fn change(&self, document: &mut Document, runners: &[&dyn Runner]) -> Result<Vec<String>, ScenarioError> {
         if self.set.is_empty() {
             return Ok(Vec::new());
         }
         self.check(document.value(), runners)?;
-        let changes: Vec<(&String, &Value)> = self.set.iter().map(|it| (&it.name, &it.value)).collect();
+        let changes = self.changes();
         let mut notes = self.resolve_conflicts(document, &changes, runners)?;
         let scenario = document.value_mut();
         notes.extend(settings::apply(scenario, &changes, Crashes::OneAtATime).map_err(|why| refusal(&why))?);

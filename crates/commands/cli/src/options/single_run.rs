@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use super::reproducer_args::{ReproducerArgs, SavedReproducer};
 use super::run_output::RunOutput;
 use super::scenario_files::note_roles;
+use super::set_args::AT_LEAST_ONCE;
 use super::state_args::StateArgs;
 use crate::pipeline::recording::Recording;
 use crate::pipeline::reproducer_file::{FAILURES, create_reproducer};
@@ -28,7 +29,8 @@ use seedstorm_base::rng::Seed;
 use seedstorm_kernel::scenario::{Document, Reproducer, Scenario, ScenarioError};
 use seedstorm_kernel::sim::{Outcome, Tracer};
 use seedstorm_model::explain::Explanation;
-use seedstorm_model::fault::FaultPlan;
+use seedstorm_model::fault::coverage::FaultCounts;
+use seedstorm_model::fault::{FaultKind, FaultPlan};
 
 /// Which run of a scenario to make, and what to write.
 #[derive(Debug, clap::Args)]
@@ -59,6 +61,8 @@ pub(crate) struct Prepared<'e> {
     seed: Seed,
     /// The command that makes this run, without its seed.
     command: String,
+    /// The kinds of fault that the user has asked for on the command line.
+    pub(crate) named_faults: Vec<FaultKind>,
 }
 
 /// Runs a scenario, which the command with these words does as well. `log` sees the trace.
@@ -69,7 +73,18 @@ pub(crate) fn run(
     log: Option<Tracer>,
     console: &mut Console,
 ) -> Result<Exit, CliError> {
-    let mut prepared = prepare(runner, document, args, words)?;
+    run_prepared(prepare(runner, document, args, words)?, document, (args, state), log, console)
+}
+
+/// As [`run`], for a seed that is already drawn.
+pub(crate) fn run_prepared(
+    mut prepared: Prepared<'_>,
+    document: &Document,
+    (args, state): (&Options, &StateArgs),
+    log: Option<Tracer>,
+    console: &mut Console,
+) -> Result<Exit, CliError> {
+    let runner = prepared.runner;
     if let Some(note) =
         super::stored_call::renew(runner, &mut prepared.scenario, &mut prepared.plan, args.output.bisect)?
     {
@@ -134,7 +149,8 @@ pub(crate) fn prepare<'e>(
         return Err(document.add_place(ScenarioError::new("params", why)).into());
     }
     let source = document.file().unwrap_or_default().to_owned();
-    Ok(Prepared { runner, scenario, plan, open: drawn_settings(document.value()), source, seed, command })
+    let open = drawn_settings(document.value());
+    Ok(Prepared { runner, scenario, plan, open, source, seed, command, named_faults: Vec::new() })
 }
 
 impl Prepared<'_> {
@@ -205,6 +221,19 @@ impl Prepared<'_> {
     ) -> Result<String, CliError> {
         let replay = self.replay_command(saved);
         output.page((&self.run_setup(), outcome, verdict), (&replay, recording), explanation, state.until)
+    }
+
+    /// A sentence for each fault that the user has asked for, and that a passing run has not had.
+    fn missing_faults(&self, outcome: &Outcome) -> Vec<String> {
+        let is_missing = |counts: &&FaultCounts| counts.took_effect == 0 && self.named_faults.contains(&counts.kind);
+        let note = |&FaultCounts { kind, planned, .. }: &FaultCounts| {
+            if planned > 0 || self.scenario.faults.at_least_once {
+                return format!("no {kind} fault took effect in this run; try another seed");
+            }
+            let words = format!("{} --seed {} {AT_LEAST_ONCE}", self.command, self.seed);
+            format!("this seed has drawn no {kind} fault; `{}` has at least one", command(&words))
+        };
+        outcome.ledger.used().filter(is_missing).map(note).collect()
     }
 
     /// The command that makes this run again.
@@ -282,6 +311,12 @@ fn report(
         console.print(&saved.text(format));
     } else if outcome.is_endless() {
         console.print_note("use --keep to write a reproducer, and --trace to see the events");
+    }
+    if outcome.violation.is_none() && !is_cut_short {
+        for note in prepared.missing_faults(outcome) {
+            console.print_note(&note);
+            notes.push(note);
+        }
     }
     if console.is_json() {
         let mut document = RunDocument::new(&prepared.run_setup(), &verdict, exit.code(), outcome);

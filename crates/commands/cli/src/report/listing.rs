@@ -3,7 +3,7 @@
 use serde::Serialize;
 use serde_json::Value;
 
-use super::terminal::{TextFormat, TextReport, TextStyle};
+use super::terminal::{TextFormat, TextReport, TextStyle, clipped};
 use seedstorm_base::json;
 use seedstorm_campaign::runner::{KERNEL_PROPERTIES, Runner};
 use seedstorm_model::fault::FaultKind;
@@ -229,6 +229,23 @@ pub fn text(listing: &Listing, format: TextFormat) -> String {
             out.raw(&format!("  {name}"));
             out.row_in(TextStyle::Aside, "", about);
         }
+    }
+    out.into_text()
+}
+
+/// Formats one line for each protocol, with as many clauses of its description as fit.
+#[must_use]
+pub fn overview_text(listing: &Listing, format: TextFormat) -> String {
+    let mut out = TextReport::new(format);
+    out.heading("Protocols");
+    let width = listing.protocols.iter().map(|protocol| protocol.name.len()).max().unwrap_or(0);
+    for ProtocolEntry { name, about, .. } in &listing.protocols {
+        let room = format.width.saturating_sub(width + 4);
+        let mut about = about.split(" (").next().unwrap_or(about);
+        while let Some((start, _)) = about.rsplit_once([':', ',']).filter(|_| about.chars().count() > room) {
+            about = start;
+        }
+        out.raw(&format!("  {name:width$}  {}", format.paint(TextStyle::Aside, &clipped(about, room))));
     }
     out.into_text()
 }

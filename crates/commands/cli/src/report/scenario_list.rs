@@ -21,7 +21,7 @@ pub(crate) struct Entry {
     protocol: &'static str,
     about: String,
     /// Whether it is for `sweep`.
-    sweep: bool,
+    pub(crate) sweep: bool,
 }
 
 impl ScenarioList {

@@ -28,7 +28,8 @@ const REASON: &str = "to fit the given settings";
 
 /// Adapts a scenario to the changes that the user makes to it, if it contradicts them. Defaults always give way, and in
 /// a built-in scenario so do stated settings. Returns a sentence for each setting that has given way. If that does not
-/// remove the contradiction, the scenario stays as it is.
+/// remove the contradiction, the scenario stays as it is. Only a fault that is impossible all the same keeps the changes,
+/// so that its error is not about a target that the user has never chosen.
 pub(crate) fn give_way(
     scenario: &mut Value,
     is_built_in: bool,
@@ -39,7 +40,12 @@ pub(crate) fn give_way(
     while let Err(error) = check(&adapted) {
         let conflict = Conflict { scenario: &adapted, is_built_in, changes, check, error };
         let step = conflict.fewer_alternatives().or_else(|| conflict.other_timing()).or_else(|| conflict.other_value());
-        let Some((next, note)) = step.filter(|_| notes.len() < STEPS_MAX) else { return Vec::new() };
+        let Some((next, note)) = step.filter(|_| notes.len() < STEPS_MAX) else {
+            if conflict.error.path.starts_with("faults.") {
+                *scenario = adapted;
+            }
+            return Vec::new();
+        };
         adapted = next;
         notes.push(note);
     }

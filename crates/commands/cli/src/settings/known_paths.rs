@@ -14,7 +14,11 @@ use seedstorm_kernel::scenario::setting::{get, without_indices};
 /// What other tools call our settings.
 pub(crate) const OTHER_NAMES: &[(&str, &[&str])] = &[
     ("run_for", &["duration", "for", "time", "time_limit", "length"]),
-    ("nodes", &["replicas", "servers", "node_count", "cluster_size", "size"]),
+    ("nodes", &["replicas", "servers", "node_count", "cluster_size", "size", "participants", "acceptors", "members"]),
+    ("params.copies", &["replication_factor", "rf"]),
+    ("params.read", &["r", "read_quorum"]),
+    ("params.write", &["w", "write_quorum"]),
+    ("network.duplicate", &["duplicates", "duplication"]),
     ("loss", &["drop", "drop_rate", "packet_loss", "message_loss"]),
     ("clock.offset", &["skew", "clock_skew"]),
     ("clock.drift_ppm", &["drift", "clock_drift"]),
@@ -64,15 +68,25 @@ impl KnownPaths {
         if known.contains(&without_indices(path)) {
             return Ok(());
         }
-        let near = nearest(path, known);
+        let protocol = scenario["protocol"].as_str().and_then(|name| self.of_protocols.get_key_value(name));
+        let own_params = protocol.map(|(_, (params, _))| params);
+        let mut usable: BTreeSet<&str> = known.iter().map(String::as_str).collect();
+        usable.retain(|known| match known.split('.').collect::<Vec<_>>()[..] {
+            ["params", param, ..] => own_params.is_none_or(|own| own.iter().any(|it| it == param)),
+            ["explore", ..] => path.contains('.'),
+            _ => true,
+        });
+        let near = nearest(path, &usable);
         let hint = if near.is_empty() {
             self.own_names(scenario, name)
         } else {
             format!("; did you mean {}?", near.join(" or "))
         };
+        let only = protocol.map_or_else(String::new, |(name, _)| format!(" --protocol {name}"));
         Err(format!(
             "scenarios have no such setting{hint} (the faults are crashes, partitions, loss and delay, and the times are \
-             interval, timeout and repair; `schema` shows all settings)"
+             interval, timeout and repair; `list protocols{only}` describes settings, and `list questions{only}` has \
+             commands for common questions)"
         ))
     }
 
@@ -94,21 +108,23 @@ impl KnownPaths {
 }
 
 /// The names that an unknown one probably stands for.
-fn nearest<'a>(name: &str, known: &'a BTreeSet<String>) -> Vec<&'a str> {
+fn nearest<'a>(name: &str, known: &BTreeSet<&'a str>) -> Vec<&'a str> {
     let name = &name.replace('-', "_");
-    if let Some((ours, _)) = OTHER_NAMES.iter().find(|(_, others)| others.contains(&name.as_str())) {
+    let own_name = name.strip_prefix("params.").unwrap_or(name);
+    let is_usable = |ours: &str| !ours.starts_with("params.") || known.contains(ours);
+    if let Some((ours, _)) = OTHER_NAMES.iter().find(|(ours, others)| others.contains(&own_name) && is_usable(ours)) {
         return vec![ours];
     }
     // Unrelated words of one length, such as `quorum` and `about`, can be as near as a misspelling is.
-    let begins_alike = |near: &&str| near.get(..1) == name.get(..1);
+    let initial = |path: &str| path.rsplit('.').next().and_then(|field| field.chars().next());
+    let begins_alike = |near: &&str| initial(near) == initial(name);
     let mut near: Vec<&str> = PlainFault::meant_by(name).map(PlainFault::name).into_iter().collect();
     near.extend(closest_name(name, SHORT_NAMES).filter(begins_alike));
-    let mut with_section: Vec<&str> = known.iter().map(String::as_str).collect();
-    with_section
-        .retain(|known| known.strip_suffix(name).is_some_and(|section| section.is_empty() || section.ends_with('.')));
-    near.extend(with_section.into_iter().min_by_key(|known| known.matches('.').count()));
+    let is_with_section =
+        |known: &&str| known.strip_suffix(name).is_some_and(|section| section.is_empty() || section.ends_with('.'));
+    near.extend(known.iter().copied().filter(is_with_section).min_by_key(|known| known.matches('.').count()));
     if near.is_empty() {
-        near.extend(closest_name(name, known.iter().map(String::as_str)).filter(begins_alike));
+        near.extend(closest_name(name, known.iter().copied()).filter(begins_alike));
     }
     near
 }

@@ -100,7 +100,7 @@ pub(super) fn set(scenario: &mut Value, name: &str, value: &Value) -> Result<Opt
     }
     if paths.is_empty() {
         return Err(format!(
-            "{name}: the protocol {} has none; `list protocols` shows its settings",
+            "{name}: the protocol {0} has none; `list protocols --protocol {0}` shows its settings",
             protocol(scenario)
         ));
     }
@@ -117,6 +117,10 @@ fn is_range(path: &str) -> bool {
 
 /// Returns a value as a scenario states it.
 fn long_form(scenario: &Value, path: &str, value: &Value) -> Value {
+    let is_detector = path == "params.detector" && DETECTORS.iter().any(|(kind, ..)| value == kind);
+    if let Some(kind) = value.as_str().filter(|_| is_detector) {
+        return json!({ kind: {} });
+    }
     let is_built_in = TIMINGS.iter().any(|(known, ..)| *known == protocol(scenario));
     let timeout = value.as_str().and_then(|text| text.parse::<Span>().ok()).filter(|_| is_built_in && is_range(path));
     let count = value.as_u64().filter(|_| path == "nodes");

@@ -182,16 +182,29 @@ impl PlainFault {
             let target = fault.get("who").map_or_else(|| "a random node".to_owned(), text_of);
             format!("per minute, one at a time, at {target}")
         } else {
-            let name = if path == REPAIR_PATH { REPAIR } else { path };
-            return Err(format!(
-                "they come one at a time and last {mean} on average, so fewer than {} fit into a minute; shorten them \
-                 with --set {name}=10ms, or let them overlap with --set faults.{}.per=node",
-                MINUTE.0.div_ceil(mean.0.max(1)),
-                self.kind()
-            ));
+            let can_overlap = interval.times(nodes) > mean;
+            return Err(self.too_frequent(interval, mean, can_overlap, fault.contains_key("who")));
         };
         fault.insert(field.to_owned(), lasts);
         Ok((fault.into(), how + &default))
+    }
+
+    /// The error for faults that last longer than the interval between their starts. Letting them overlap helps only if
+    /// there are enough nodes, and the faults may hit all of them.
+    fn too_frequent(self, interval: Span, mean: Span, can_overlap: bool, has_target: bool) -> String {
+        let (kind, path) = (self.kind(), self.duration_path().unwrap_or_default());
+        let name = if path == REPAIR_PATH { REPAIR } else { path };
+        let shorter = Span(10_u64.pow((interval.0 - 1).max(1).ilog10()));
+        let mut message = format!(
+            "they come one at a time and last {mean} on average, so fewer than {} fit into a minute; shorten them with \
+             --set {name}={shorter}",
+            MINUTE.0.div_ceil(mean.0.max(1)),
+        );
+        if can_overlap {
+            let target = if has_target { format!(" --set faults.{kind}.who=any") } else { String::new() };
+            message += &format!(", or let them overlap with --set faults.{kind}.per=node{target}");
+        }
+        message
     }
 }
 
