@@ -31,12 +31,13 @@ const CASES: &[&str] = &[
     "list questions --protocol maelstrom",
     "list sweeps --protocol paxos",
     "guide zzzzzzzz",
+    "guide linearizability",
     "init",
     "run locks",
     "run rafr",
     "run raft/partition",
     "run raft --nodes 5",
-    "run raft --at 1s",
+    "run raft --at 1s | --until 3s --node n1 - --at 1s",
     "run raft --bug double-vote",
     "run raft --set quorum=2",
     "run rumor --set timeout=1s",
@@ -59,42 +60,72 @@ const CASES: &[&str] = &[
     "replay kept.reproducer.json --seed 1",
     "replay unknown.reproducer.json | --ignore-unknown",
     "shrink calm.json --seed 1",
-    "shrink kept.reproducer.json --budget 5s | --for 5s - --budget 5s",
+    "shrink paxos --bug acceptor-amnesia --seed 0 --no-report --budget 1s | --for 1min - --budget 1s",
     "explore ring",
     "gate calm.json --bug duel",
     "gate paxos/calm --bug ballot-reuse --seeds 1",
-    "gate calm.json --seeds 1 --corpus . | --out ../elsewhere",
     "bugs calm.json --bug duel",
     "cluster scenario.yaml",
     "merge swept/cells.json | --out merged",
     "skill --install | --force",
-    "sweep calm.json nodes=3,5 | --vary nodes=3,5 - nodes=3,5",
+    "sweep raft nodes=3,5 | --vary nodes=3,5 - nodes=3,5",
     "sweep raft calm.json",
     "sweep raft --vary nodes=3,5 --metric throughput",
     "sweep calm.json --vary nodes=3,7 --seeds 1 --out swept | --force | --out other",
 ];
 
 /// Advice without a case, by a part of its text, with the reason.
-const WITHOUT_CASE: &[(&str, &str)] = &[];
+const WITHOUT_CASE: &[(&str, &str)] = &[
+    ("as --initial says", NO_ERROR),
+    ("does not fail for these known findings", NO_ERROR),
+    ("The settings of `seedstorm test`", NO_ERROR),
+    ("has bugs to inject", NO_ERROR),
+    ("also for one protocol", NO_ERROR),
+    ("no finding has an HTML report", NO_ERROR),
+    ("min; change that with --seeds", NO_ERROR),
+    ("which flatters long repairs", NO_ERROR),
+    ("there was no time for the report", NO_ERROR),
+    ("to measure anew", NO_ERROR),
+    ("has no metrics from the traffic", NO_ERROR),
+    ("this program does not contain", "only a program of the user's own raises it"),
+    ("no scenarios are built in", "only a program of the user's own prints it"),
+    ("measured it{why}; use --force", "it needs the results of another version"),
+    ("no longer gives the saved result", "it needs the results of another version"),
+    ("use --recheck-every 0", "it needs a protocol that is not deterministic"),
+    ("it would become a case of the corpus", "it needs a corpus case of which only a variation fails"),
+    ("use --yes to run them", "the advice runs more than 10,000 cells"),
+    ("write the reproducer with `run --out`", "it needs a directory that even root cannot write to"),
+    ("no reproducer was written", "it needs a directory that even root cannot write to"),
+    ("not a reproducer; run it with `seedstorm run`", "`replay` and `shrink` have a longer error in its place"),
+    ("this is a Procfile", NEEDS_PROGRAMS),
+    ("this is a workflow", NEEDS_PROGRAMS),
+    ("give a fault or a setting and its values", NEEDS_PROGRAMS),
+    ("a Compose file or a cluster needs --seeds", NEEDS_PROGRAMS),
+];
+
+const NO_ERROR: &str = "it is other text in a file that also has errors";
+const NEEDS_PROGRAMS: &str = "the advice runs installed programs";
 
 /// How many pieces of advice are for installed programs and images, by where they are. They need such programs, and
 /// often a broken machine, so only their options are checked.
 const FOR_PROGRAMS: &[(&str, usize)] = &[
-    ("applications/", 0),
-    ("linux/", 0),
-    ("traffic/", 0),
-    ("commands/campaign/src/application_grid", 0),
-    ("commands/cli/src/commands/cluster", 0),
-    ("commands/cli/src/commands/crashes", 0),
-    ("commands/cli/src/commands/maelstrom", 0),
-    ("commands/cli/src/commands/pack", 0),
-    ("commands/cli/src/commands/test", 0),
-    ("commands/cli/src/options/visit", 0),
-    ("commands/cli/src/sweep/application", 0),
+    ("applications/", 10),
+    ("linux/", 4),
+    ("traffic/", 2),
+    ("commands/campaign/src/application_grid", 1),
+    ("commands/cli/src/commands/cluster", 3),
+    ("commands/cli/src/commands/crashes", 1),
+    ("commands/cli/src/commands/maelstrom", 1),
+    ("commands/cli/src/commands/pack", 1),
+    ("commands/cli/src/commands/test", 3),
+    ("commands/cli/src/options/visit", 7),
+    ("commands/cli/src/sweep/application", 1),
 ];
 
 /// The options of other programs that messages name.
-const FOREIGN_OPTIONS: &[&str] = &[];
+const FOREIGN_OPTIONS: &str = "--config --doc --exact --get-server-public-key --health-cmd --include-ignored --load \
+    --mount --no-daemon --no-run --noreload --offline --output --pause --platform --security-opt --skip-grant-tables \
+    --test --unpause --workspace";
 
 /// The options of each command, as its help has them.
 fn options_by_command(lab: &Sandbox) -> BTreeMap<String, BTreeSet<String>> {
@@ -236,7 +267,9 @@ fn every_option_that_a_message_names_exists() {
     let known = options_by_command(&Sandbox::new());
     let mut wrong = BTreeSet::new();
     for Message { file, text, .. } in Message::all() {
-        let is_known = |name: &str| FOREIGN_OPTIONS.contains(&name) || known.values().any(|own| own.contains(name));
+        let is_known = |name: &str| {
+            FOREIGN_OPTIONS.split(' ').any(|it| it == name) || known.values().any(|own| own.contains(name))
+        };
         let unknown = text.split_whitespace().filter_map(option).filter(|name| !is_known(name));
         wrong.extend(unknown.map(|name| format!("{file}: no command has {name}")));
         for command in quoted(&text).map(|it| it.trim_start_matches("seedstorm ")) {

@@ -107,7 +107,7 @@ fn the_schema_accepts_every_included_scenario() {
 fn the_overview_fits_on_one_screen_and_leads_to_every_list() {
     let overview = said(&["list"]);
     assert!(overview.lines().count() < 24 && overview.lines().all(|line| line.chars().count() <= 80), "{overview}");
-    assert!(overview.contains("\n  raft ") && !overview.contains("..."), "{overview}");
+    assert!(overview.contains("a replicated log with one elected leader\n"), "{overview}");
     let help = said(&["list", "--help"]);
     let lists: Vec<&str> = help.lines().filter_map(|line| line.trim().strip_prefix("- ")?.split(':').next()).collect();
     assert!(lists.len() > 5 && lists.iter().all(|what| overview.contains(&format!("list {what}"))), "{lists:?}");

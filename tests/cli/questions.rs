@@ -100,5 +100,6 @@ fn the_lists_print_questions_and_answers() {
         assert!(sweeps.contains(&format!("{name} {question}")), "{name}: {sweeps}");
     }
     let of_3pc = lab.run(&["list", "questions", "--protocol", "3pc"]).unwrapped();
-    assert!(of_3pc.contains("seedstorm run three_phase/partition --seed 3 No") && !of_3pc.contains("Raft"), "{of_3pc}");
+    assert!(of_3pc.contains("seedstorm run three_phase/partition --seed 3 No"), "{of_3pc}");
+    assert!(of_3pc.contains("sweeps/commitment") && !of_3pc.contains("Raft"), "{of_3pc}");
 }

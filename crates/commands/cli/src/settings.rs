@@ -119,6 +119,11 @@ fn make_independent(scenario: &mut Value, has_rate: bool) {
     }
 }
 
+/// Whether this is the plain name of a fault, or a short name, and no path.
+pub(crate) fn is_short(name: &str) -> bool {
+    PlainFault::named(name).is_some() || SHORT_NAMES.contains(&name)
+}
+
 /// The path that a name stands for, as far as that does not depend on the protocol.
 pub(crate) fn path_of(name: &str) -> &str {
     if name == REPAIR { REPAIR_PATH } else { PlainFault::named(name).map_or(name, |fault| fault.path()) }

@@ -49,10 +49,13 @@ fn page(word: &str) -> Result<&'static str, CliError> {
     match (&found[..], moved_page(link)) {
         (&[(_, text)], _) | (_, Some(text)) => Ok(text),
         ([], None) => {
-            let advice = closest_name(link, shipped::page_names().map(last)).map_or_else(
-                || format!("search for it with `{}`", command(&format!("guide --search {}", quote(word)))),
-                |name| format!("did you mean {name:?}?"),
-            );
+            let advice = match closest_name(link, shipped::page_names().map(last)) {
+                Some(name) => format!("did you mean {name:?}?"),
+                None if sections::search(searched_pages(), word).is_empty() => {
+                    format!("`{}` lists the pages", command("guide"))
+                }
+                None => format!("search for it with `{}`", command(&format!("guide --search {}", quote(word)))),
+            };
             Err(CliError::input(format!("the guide has no page {word:?}; {advice}")))
         }
         _ => {
@@ -80,8 +83,12 @@ fn print_section(page: &str, link: &str, console: &mut Console) {
     }
 }
 
+fn searched_pages() -> impl Iterator<Item = (&'static str, &'static str)> {
+    shipped::pages().filter(|(name, _)| *name != "SUMMARY")
+}
+
 fn search_text(query: &str, mut out: TextReport) -> Result<String, CliError> {
-    let found = sections::search(shipped::pages().filter(|(name, _)| *name != "SUMMARY"), query);
+    let found = sections::search(searched_pages(), query);
     let Some(best) = found.first() else {
         let message = format!("no section of the guide contains all the words of {query:?}; try fewer words");
         return Err(CliError::input(message));

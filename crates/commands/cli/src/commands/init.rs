@@ -227,8 +227,8 @@ fn has_usable_image(job: &Job<'_>, translation: &Translation, console: &mut Cons
 fn compose_file(path: &Path) -> Result<PathBuf, CliError> {
     let file = if path.is_dir() { compose::file_in(path) } else { compose::files_of(path).into_iter().next() };
     let names = compose::FILE_NAMES.join(", ");
-    let missing =
-        || format!("{}: there is no Compose file ({names}); for a scenario, see `{}`", path.display(), command("new"));
+    let new = command("new --help");
+    let missing = || format!("{}: there is no Compose file ({names}); for a scenario, see `{new}`", path.display());
     file.map(|file| file.strip_prefix(".").unwrap_or(&file).to_owned()).ok_or_else(|| CliError::input(missing()))
 }
 

@@ -100,7 +100,7 @@ fn list_part(part: ListingPart, runners: &[&dyn Runner], console: &mut Console) 
 }
 
 fn list_questions(runners: &[&dyn Runner], console: &mut Console) {
-    let list = QuestionList::of(&ScenarioList::of(runners));
+    let list = QuestionList::of(runners);
     if console.is_json() {
         console.print_json(&list);
     } else if list.questions.is_empty() {
@@ -111,9 +111,8 @@ fn list_questions(runners: &[&dyn Runner], console: &mut Console) {
 }
 
 fn list_sweeps(runners: &[&dyn Runner], console: &mut Console) {
-    let mut sweeps = ScenarioList::of(runners);
-    sweeps.scenarios.retain(|entry| entry.sweep);
-    let list = QuestionList::of(&sweeps);
+    let mut list = QuestionList::of(runners);
+    list.questions.retain(|question| question.name.starts_with("sweeps/"));
     if console.is_json() {
         console.print_json(&list);
     } else if let Some(first) = list.questions.first() {

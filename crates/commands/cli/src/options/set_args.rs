@@ -72,7 +72,8 @@ impl SetArgs {
 
     /// Checks that this scenario can have these settings, and that none is given twice.
     pub(crate) fn check(&self, scenario: &Value, runners: &[&dyn Runner]) -> Result<(), ScenarioError> {
-        let known = (!self.set.is_empty()).then(|| KnownPaths::of(runners));
+        // Collecting the paths takes longer than most runs.
+        let known = self.set.iter().any(|it| !settings::is_short(&it.name)).then(|| KnownPaths::of(runners));
         for (n, Assignment { name, .. }) in self.set.iter().enumerate() {
             known
                 .iter()
@@ -109,13 +110,19 @@ impl SetArgs {
         document: &mut Document,
         runners: &[&dyn Runner],
     ) -> Result<Vec<String>, ScenarioError> {
+        self.check(document.value(), runners)?;
         let mut notes = self.change(document, runners)?;
         if let Some(plain) = settings::plain_scenario(document, &self.changes())
             && let Some(words) = self.words_for(&plain, runs, runners)
         {
             let bug = bug.map_or_else(String::new, |bug| format!(" --bug {}", quote(bug)));
             let (file, words) = (document.file().unwrap_or_default(), command(&(words + &bug)));
-            notes.push(format!("{file} {}; for only the faults that you name, use `{words}`", plain.reason));
+            notes.push(format!(
+                "{file} {}; for only the faults that you name, use `{words}`, and for scenarios that show what a fault \
+                 can do, see `list questions --protocol {}`",
+                plain.reason,
+                document.protocol().unwrap_or_default()
+            ));
         }
         Ok(notes)
     }
@@ -141,7 +148,6 @@ impl SetArgs {
         if self.set.is_empty() {
             return Ok(Vec::new());
         }
-        self.check(document.value(), runners)?;
         let changes = self.changes();
         let mut notes = self.resolve_conflicts(document, &changes, runners)?;
         let scenario = document.value_mut();

@@ -233,7 +233,7 @@ pub fn text(listing: &Listing, format: TextFormat) -> String {
     out.into_text()
 }
 
-/// Formats one line for each protocol, with as many clauses of its description as fit.
+/// Formats one line for each protocol, without its sources. Of a long description, it has the first clause.
 #[must_use]
 pub fn overview_text(listing: &Listing, format: TextFormat) -> String {
     let mut out = TextReport::new(format);
@@ -242,8 +242,8 @@ pub fn overview_text(listing: &Listing, format: TextFormat) -> String {
     for ProtocolEntry { name, about, .. } in &listing.protocols {
         let room = format.width.saturating_sub(width + 4);
         let mut about = about.split(" (").next().unwrap_or(about);
-        while let Some((start, _)) = about.rsplit_once([':', ',']).filter(|_| about.chars().count() > room) {
-            about = start;
+        if about.chars().count() > room {
+            about = about.split([':', ',']).next().unwrap_or(about);
         }
         out.raw(&format!("  {name:width$}  {}", format.paint(TextStyle::Aside, &clipped(about, room))));
     }

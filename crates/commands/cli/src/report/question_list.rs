@@ -1,10 +1,12 @@
 //! The questions that the built-in scenarios and sweeps answer.
 
 use serde::Serialize;
+use serde_json::Value;
 
-use super::scenario_list::ScenarioList;
 use super::terminal::{TextFormat, TextReport, TextStyle, wrapped};
+use seedstorm_campaign::runner::Runner;
 use seedstorm_campaign::shipped::{self, Question};
+use seedstorm_kernel::scenario::Document;
 
 #[derive(Debug, Serialize)]
 pub(crate) struct QuestionList {
@@ -12,10 +14,14 @@ pub(crate) struct QuestionList {
 }
 
 impl QuestionList {
-    /// The questions that these scenarios and sweeps answer.
-    pub(crate) fn of(list: &ScenarioList) -> Self {
+    /// The questions about these protocols.
+    pub(crate) fn of(runners: &[&dyn Runner]) -> Self {
         let mut questions = shipped::questions();
-        questions.retain(|question| list.scenarios.iter().any(|entry| entry.name == question.name));
+        questions.retain(|question| {
+            let text = shipped::text(&format!("scenarios/{}.json", question.name));
+            let document = text.and_then(|text| Document::parse(text).ok());
+            document.is_some_and(|it| runners.iter().any(|runner| runs_protocol(it.value(), runner.name())))
+        });
         Self { questions }
     }
 
@@ -50,4 +56,16 @@ impl QuestionList {
         }
         out.into_text()
     }
+}
+
+/// Whether a scenario has this protocol, or a sweep has it in any of its cells.
+fn runs_protocol(file: &Value, protocol: &str) -> bool {
+    fn items(list: &Value) -> impl Iterator<Item = &Value> {
+        list.as_array().into_iter().flatten()
+    }
+    let is_on_axis = |axis: &Value| {
+        axis["path"] == "protocol" && items(&axis["values"]).any(|value| value == protocol)
+            || items(&axis["points"]).any(|point| point["set"]["protocol"] == protocol)
+    };
+    file["protocol"] == protocol || file["scenario"]["protocol"] == protocol || items(&file["vary"]).any(is_on_axis)
 }

@@ -21,7 +21,7 @@ pub(crate) struct Entry {
     protocol: &'static str,
     about: String,
     /// Whether it is for `sweep`.
-    pub(crate) sweep: bool,
+    sweep: bool,
 }
 
 impl ScenarioList {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use super::node_settings::own_setting;
-use super::{PlainFault, SHORT_NAMES};
+use super::{PlainFault, SHORT_NAMES, is_short};
 use seedstorm_base::suggest::closest_name;
 use seedstorm_campaign::runner::Runner;
 use seedstorm_campaign::shipped::common_words;
@@ -63,8 +63,7 @@ impl KnownPaths {
         let shared = own_setting(name).map(|(_, setting)| format!("params.{setting}"));
         let path = shared.as_deref().unwrap_or(name);
         let is_stated = get(scenario, path).is_some() || get(scenario, name).is_some();
-        let has_own_name = PlainFault::named(name).is_some() || SHORT_NAMES.contains(&name);
-        let Some(known) = self.paths.as_ref().filter(|_| !is_stated && !has_own_name) else { return Ok(()) };
+        let Some(known) = self.paths.as_ref().filter(|_| !is_stated && !is_short(name)) else { return Ok(()) };
         if known.contains(&without_indices(path)) {
             return Ok(());
         }
@@ -73,7 +72,7 @@ impl KnownPaths {
         let mut usable: BTreeSet<&str> = known.iter().map(String::as_str).collect();
         usable.retain(|known| match known.split('.').collect::<Vec<_>>()[..] {
             ["params", param, ..] => own_params.is_none_or(|own| own.iter().any(|it| it == param)),
-            ["explore", ..] => path.contains('.'),
+            ["explore", ..] | ["faults", "upgrade", "params", ..] => path.contains('.'),
             _ => true,
         });
         let near = nearest(path, &usable);
