@@ -70,7 +70,7 @@ const CASES: &[&str] = &[
     "skill --install | --force",
     "sweep raft nodes=3,5 | --vary nodes=3,5 - nodes=3,5",
     "sweep raft calm.json",
-    "sweep raft --vary nodes=3,5 --metric throughput",
+    "sweep raft --vary nodes=3 --metric throughput --out load",
     "sweep calm.json --vary nodes=3,7 --seeds 1 --out swept | --force | --out other",
 ];
 
@@ -117,7 +117,7 @@ const FOR_PROGRAMS: &[(&str, usize)] = &[
     ("commands/cli/src/commands/crashes", 1),
     ("commands/cli/src/commands/maelstrom", 1),
     ("commands/cli/src/commands/pack", 1),
-    ("commands/cli/src/commands/test", 3),
+    ("commands/cli/src/commands/test", 2),
     ("commands/cli/src/options/visit", 7),
     ("commands/cli/src/sweep/application", 1),
 ];

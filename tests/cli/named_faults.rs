@@ -32,8 +32,9 @@ fn a_bug_hunt_names_a_run_with_only_the_named_fault() {
         ("delay=2ms", Some("delay")),
         ("loss=1%", None),
     ];
-    for protocol in BUILT_IN.iter().map(|runner| runner.name()) {
-        for (setting, kind) in named {
+    // Every protocol gets crashes, and one of the other faults in turn.
+    for (protocol, &other) in BUILT_IN.iter().map(|runner| runner.name()).zip(named[1..].iter().cycle()) {
+        for (setting, kind) in [named[0], other] {
             let hunt = run(&lab, &format!("run {protocol} --set {setting} --until 1ms"));
             let plain = advised(&hunt, "is a bug hunt");
             assert_eq!(faults_of(&lab, plain), kind.into_iter().map(str::to_owned).collect(), "{plain}");

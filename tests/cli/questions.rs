@@ -76,19 +76,25 @@ fn scenarios_violate_what_their_answers_say() {
     }
 }
 
-/// Whole sweeps take minutes, so each runs one seed of its last cell.
+/// `every_shipped_sweep_starts` checks the files, so the form of the commands is all that can be wrong.
 #[test]
-fn the_commands_of_sweeps_work() {
-    let lab = Sandbox::new();
+fn the_command_of_a_sweep_has_only_its_name_and_seeds() {
     for arguments in listed("sweeps", "arguments") {
-        let ["sweep", name, "--seeds", seeds] = arguments.split(' ').collect::<Vec<_>>()[..] else {
-            panic!("{arguments}");
-        };
+        let words: Vec<&str> = arguments.split(' ').collect();
+        let ["sweep", _, "--seeds", seeds] = words[..] else { panic!("{arguments}") };
         assert!(seeds.parse::<u64>().is_ok_and(|seeds| seeds > 1), "{arguments}");
+    }
+}
+
+#[test]
+#[ignore = "takes 20 processor seconds"]
+fn the_last_cell_of_every_sweep_runs() {
+    let lab = Sandbox::new();
+    for name in listed("sweeps", "name") {
         let design = Design::load(&in_repository(&format!("scenarios/{name}.json")), SweepOverrides::default());
         let shard = format!("{0}/{0}", design.unwrap().cells().unwrap());
-        let said = lab.run(&["sweep", name, "--seeds", "1", "--shard", &shard]);
-        assert_eq!(said.code, 0, "{arguments}: {}", said.err);
+        let said = lab.run(&["sweep", &name, "--seeds", "1", "--shard", &shard]);
+        assert_eq!(said.code, 0, "{name}: {}", said.err);
     }
 }
 

@@ -141,7 +141,8 @@ fn sweep_files_are_not_run_as_scenarios() {
         let said = lab.run(&[command, "scenarios/sweeps/nodes.json"]);
         assert_eq!(said.code, 2, "{command}: {}", said.err);
         assert!(
-            said.err.contains("this is a sweep, not a scenario; run it with `seedstorm sweep`"),
+            said.err.contains("this is a sweep, not a scenario")
+                && said.err.contains(" sweep scenarios/sweeps/nodes.json`"),
             "{command}: {}",
             said.err
         );
