@@ -230,7 +230,7 @@ fn a_search_of_the_guide_leads_to_a_section() {
     let section = lab.run(&["guide", "compose#volumes"]).out;
     assert!(section.starts_with("## Volumes") && !section.contains("\n## "), "{section}");
     assert!(lab.run(&["guide", "--search", "--shrink-time"]).out.contains("reference/commands#gate"));
-    assert!(lab.run(&["guide", "fsyncgate"]).err.contains("guide --search fsyncgate"));
+    assert!(lab.run(&["guide", "linearizability"]).err.contains("guide --search linearizability"));
     let nothing = lab.run(&["guide", "--search", "qqqq"]);
     assert!(nothing.code == 2 && nothing.err.contains("try fewer words"), "{}", nothing.err);
 }

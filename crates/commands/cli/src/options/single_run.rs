@@ -313,10 +313,7 @@ fn report(
         console.print_note("use --keep to write a reproducer, and --trace to see the events");
     }
     if outcome.violation.is_none() && !is_cut_short {
-        for note in prepared.missing_faults(outcome) {
-            console.print_note(&note);
-            notes.push(note);
-        }
+        notes.extend(prepared.missing_faults(outcome).into_iter().inspect(|note| console.print_note(note)));
     }
     if console.is_json() {
         let mut document = RunDocument::new(&prepared.run_setup(), &verdict, exit.code(), outcome);

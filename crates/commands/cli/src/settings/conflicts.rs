@@ -28,8 +28,8 @@ const REASON: &str = "to fit the given settings";
 
 /// Adapts a scenario to the changes that the user makes to it, if it contradicts them. Defaults always give way, and in
 /// a built-in scenario so do stated settings. Returns a sentence for each setting that has given way. If that does not
-/// remove the contradiction, the scenario stays as it is. Only a fault that is impossible all the same keeps the changes,
-/// so that its error is not about a target that the user has never chosen.
+/// remove the contradiction, the scenario stays as it is. Only a fault that is impossible all the same keeps the
+/// changes, so that its error is not about a target that the user has never chosen.
 pub(crate) fn give_way(
     scenario: &mut Value,
     is_built_in: bool,
