@@ -4,6 +4,7 @@
 mod alternatives;
 mod conflicts;
 mod known_paths;
+mod named_faults;
 mod node_settings;
 mod short_names;
 #[cfg(test)]
@@ -16,6 +17,7 @@ use serde_json::Value;
 
 pub(crate) use conflicts::{give_way, given_times};
 pub(crate) use known_paths::{KnownPaths, OTHER_NAMES};
+pub(crate) use named_faults::{PlainScenario, named_kinds, plain_scenario};
 use node_settings::{inherit, own_setting};
 use seedstorm_application::spec::PROTOCOL;
 use seedstorm_base::time::Span;
@@ -115,6 +117,11 @@ fn make_independent(scenario: &mut Value, has_rate: bool) {
             fault["strike"] = "between".into();
         }
     }
+}
+
+/// Whether this is the plain name of a fault, or a short name, and no path.
+pub(crate) fn is_short(name: &str) -> bool {
+    PlainFault::named(name).is_some() || SHORT_NAMES.contains(&name)
 }
 
 /// The path that a name stands for, as far as that does not depend on the protocol.
