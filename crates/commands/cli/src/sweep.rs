@@ -12,7 +12,7 @@
 pub(crate) mod application;
 pub mod axis;
 pub mod baseline;
-mod calm;
+pub(crate) mod calm;
 pub mod chart_spec;
 pub mod design;
 pub mod engine;
@@ -22,6 +22,7 @@ mod grid;
 pub mod journal;
 pub mod metrics;
 pub mod precision;
+pub(crate) mod prepared;
 pub mod results;
 #[cfg(test)]
 mod tests;

@@ -117,6 +117,9 @@ impl Figure {
     }
 }
 
+/// A figure from this many runs is not scarce, however many other runs its cell has.
+const ENOUGH_RUNS: u64 = 10;
+
 /// Nanoseconds per second.
 const SECOND: f64 = 1e9;
 
@@ -210,6 +213,12 @@ impl Cell {
             Some(property) => estimate_probability(self.broke.get(property).copied().unwrap_or(0), self.seeds),
             None => self.figures.get(name).copied(),
         }
+    }
+
+    /// Returns whether a figure of this cell rests on a handful of runs, because the others had nothing to measure.
+    #[must_use]
+    pub fn is_scarce(&self, figure: &Figure) -> bool {
+        figure.runs < ENOUGH_RUNS.min(self.seeds - self.seeds / 4)
     }
 
     fn add_figure(&mut self, name: &str, seen: &[&Observation], with_curve: bool) {

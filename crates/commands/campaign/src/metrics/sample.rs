@@ -182,8 +182,8 @@ pub const FORCED_WRITES: &str = "forced_writes_per_operation";
 pub const RECOVERY: &str = "recovery";
 
 /// The measurements of properties that a sweep takes when the faults stop, because the calm liveness phase would dilute
-/// them. The others need the end of the run, as `lost_writes` does, or leave that phase out themselves.
-pub const ENDING_WITH_FAULTS: [&str; 24] = [
+/// them. The others need the end of the run, as `lost_writes` and `stale_reads` do, or leave that phase out themselves.
+pub const ENDING_WITH_FAULTS: [&str; 19] = [
     "aborted",
     "attempts_per_request",
     "blocked",
@@ -192,18 +192,13 @@ pub const ENDING_WITH_FAULTS: [&str; 24] = [
     "burn_rate_false_alarms",
     "committed",
     "cusum_false_alarms",
-    "deleted_reads",
     "few_copies",
     "goodput_share",
     "lock_time",
     "locked_out",
     "losses",
-    "missed_own_write",
     "noticed",
     "response_time",
-    "siblings",
-    "stale_reads",
-    "staleness",
     "threshold_false_alarms",
     "time_to_data_loss",
     "time_to_majority_loss",

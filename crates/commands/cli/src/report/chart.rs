@@ -166,6 +166,8 @@ pub struct Point {
     /// Whether the value is only a lower bound. In a distribution, all larger values are only known to be larger than
     /// this point.
     pub open: bool,
+    /// Whether the value rests on only a handful of runs. It is then drawn hollow, without a line and an interval.
+    pub scarce: bool,
 }
 
 /// A published value.

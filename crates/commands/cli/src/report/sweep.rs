@@ -2,10 +2,13 @@
 
 pub(crate) mod application;
 pub mod charts;
+mod conditions;
 pub mod figures;
 mod flat_curves;
 mod meaning;
+mod notes;
 pub mod page;
 mod promises;
+mod suggestions;
 pub mod text;
 mod words;

@@ -107,6 +107,9 @@ pub fn check(now: &Design, before: &Results) -> Result<(), StaleBaseline> {
     if now.independent_crashes != before.independent_crashes {
         return outdated("its crashes come one at a time");
     }
+    if now.crashes_grow_with_nodes != before.crashes_grow_with_nodes {
+        return outdated("its clusters of all sizes have the same number of crashes");
+    }
     Ok(())
 }
 

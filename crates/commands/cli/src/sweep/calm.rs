@@ -34,6 +34,13 @@ const OPERATIONS: u64 = 100;
 /// The number of transfers in a run of a commit protocol, and of its clients. Each client lengthens the liveness phase.
 const TRANSFERS: u64 = 50;
 
+/// A crash of the coordinator blocks a transfer only in the few milliseconds after its votes. With ten crashes a minute,
+/// that is about one transfer in a thousand, so a run with crashes lasts until it has had this many.
+const TRANSFERS_TO_BLOCK: u64 = 1_000;
+
+/// The same if the faults vary in turn. Most cells then have no crashes, but would take longer too.
+const TRANSFERS_IN_TURN: u64 = 250;
+
 /// A crashed node stays down for this many of the longest interval or timeout of a failure detector. Otherwise the
 /// slowest detections would be missing from the detection time, because the node is back before.
 const TIMEOUTS_PER_REPAIR: u64 = 3;
@@ -52,7 +59,7 @@ pub(super) fn scenario(protocol: &str) -> Result<Value, ScenarioError> {
         scenario["network"]["loss_on"] = "nodes".into();
         scenario["about"] = "a calm cluster under load".into();
     }
-    if ["two_phase", "three_phase"].contains(&protocol) {
+    if is_commit(protocol) {
         // Under message loss, a transfer takes many attempts. With few clients, the next transfers would queue up
         // behind it, and with few accounts they would wait for its locks. The curves would show that overload.
         scenario["workload"]["clients"] = TRANSFERS.into();
@@ -60,6 +67,26 @@ pub(super) fn scenario(protocol: &str) -> Result<Value, ScenarioError> {
         scenario["workload"]["accounts"] = 60_000.into();
     }
     Ok(scenario)
+}
+
+/// Whether a protocol is two- or three-phase commit.
+pub(crate) fn is_commit(protocol: &str) -> bool {
+    ["two_phase", "three_phase"].contains(&protocol)
+}
+
+fn has_transfers(scenario: &Value) -> bool {
+    scenario["protocol"].as_str().is_some_and(is_commit)
+}
+
+/// What the axes of a sweep need of all its scenarios.
+struct Needs<'a> {
+    changes: &'a settings::Changes<'a>,
+    /// Whether they show nothing unless something fails.
+    crashes: bool,
+    /// Whether all protocols are commit protocols.
+    only_commits: bool,
+    /// The transfers in a run of a commit protocol that has crashes.
+    transfers: u64,
 }
 
 impl Design {
@@ -84,9 +111,16 @@ impl Design {
         let changes: Vec<(&String, &Value)> =
             vary.iter().flat_map(|axis| &axis.points).flat_map(|point| &point.set).collect();
         let varies_timing = vary.iter().any(|axis| SHORT_NAMES.contains(&axis.name.as_str()) && axis.points.len() > 1);
-        let wants_crashes = varies_timing || self.names_metric("detection_time");
+        let of_crashes =
+            ["detection_time", "blocked", "blocked_per_transaction", "blocked_time", "blocked_until_restart"];
+        let needs = Needs {
+            changes: &changes,
+            crashes: varies_timing || of_crashes.into_iter().any(|metric| self.names_metric(metric)),
+            only_commits: self.protocols().iter().all(|protocol| is_commit(protocol)),
+            transfers: if self.has_turns() { TRANSFERS_IN_TURN } else { TRANSFERS_TO_BLOCK },
+        };
         for scenario in self.scenarios.values_mut().chain([&mut self.scenario]) {
-            for note in fit(scenario, &changes, wants_crashes) {
+            for note in fit(scenario, &needs) {
                 if !notes.contains(&note) {
                     notes.push(note);
                 }
@@ -96,7 +130,8 @@ impl Design {
     }
 }
 
-fn fit(scenario: &mut Value, changes: &settings::Changes<'_>, wants_crashes: bool) -> Vec<String> {
+fn fit(scenario: &mut Value, needs: &Needs<'_>) -> Vec<String> {
+    let changes = needs.changes;
     let values = |path: &'static str| changes.iter().filter(move |it| settings::path_of(it.0) == path).map(|it| it.1);
     let is_fault = |name: &str| PlainFault::named(name).is_some() || name.starts_with("faults") && name != REPAIR_PATH;
     let repairs = values(REPAIR_PATH).filter_map(|value| json::from_value::<Distribution>(value).ok());
@@ -109,15 +144,17 @@ fn fit(scenario: &mut Value, changes: &settings::Changes<'_>, wants_crashes: boo
     // A failure detector trades its mistakes against its detection time, which needs crashes whatever else goes wrong.
     let is_detector = scenario["protocol"] == "heartbeat";
     let needs_crashes = is_detector || !changes.iter().any(|(name, _)| is_fault(name));
-    let gets_crashes = !states_rate && (has_repair || wants_crashes && needs_crashes);
+    let gets_crashes = !states_rate && (has_repair || needs.crashes && needs_crashes);
     let mut notes = Vec::new();
 
-    let detects = is_detector && (gets_crashes || highest_rate.is_some());
-    let times = [INTERVAL, TIMEOUT].map(|name| given_times(scenario, name, changes)).concat();
-    if let Some(longest) = times.into_iter().max().filter(|_| detects && repair.is_none()) {
+    let has_rate = gets_crashes || highest_rate.is_some_and(|rate| rate > 0.0);
+    let longest = [INTERVAL, TIMEOUT].map(|name| given_times(scenario, name, changes)).concat().into_iter().max();
+    // A coordinator that is back within a few timeouts blocks three-phase commit for as long as two-phase commit.
+    let must_outlast_timeouts = is_detector && longest.is_some() || needs.only_commits;
+    if has_rate && must_outlast_timeouts && repair.is_none() {
         // On average, at most one node is down.
         let most = highest_rate.and_then(|rate| PlainFault::Crashes.interval(&rate.into())).unwrap_or(Span(u64::MAX));
-        let chosen = longest.times(TIMEOUTS_PER_REPAIR).max(USUAL_REPAIR).min(most);
+        let chosen = longest.unwrap_or_default().times(TIMEOUTS_PER_REPAIR).max(USUAL_REPAIR).min(most);
         scenario["faults"]["crash"]["down"] = json!(chosen);
         notes.push(format!("a crashed node stays down for {chosen}; --set repair=TIME changes that"));
         repair = Some(chosen);
@@ -128,11 +165,35 @@ fn fit(scenario: &mut Value, changes: &settings::Changes<'_>, wants_crashes: boo
         scenario["faults"][PlainFault::Crashes.name()] = settings::parse_value(&rate.to_string()).unwrap_or_default();
         notes.push(format!("nodes crash {rate} times a minute; --set crashes=N changes that"));
     }
-    let is_long = |repair: &Span| *repair > USUAL_REPAIR && highest_rate != Some(0.0);
-    if let Some(repair) = repair.filter(is_long).filter(|_| values("run_for").next().is_none()) {
-        notes.push(lengthen(scenario, repair));
-    }
+    let has_crashes = has_rate || states_rate && highest_rate.is_none();
+    notes.extend(fit_length(scenario, needs, has_crashes, repair.filter(|_| has_crashes)));
     notes
+}
+
+/// Makes the runs long enough for their repairs, and for crashes to block transfers. Says so if they get longer.
+fn fit_length(scenario: &mut Value, needs: &Needs<'_>, has_crashes: bool, repair: Option<Span>) -> Option<String> {
+    let values = |path: &'static str| needs.changes.iter().filter(move |it| it.0 == path).map(|it| it.1);
+    let is_given = |path: &'static str| values(path).next().is_some();
+    let mut run_for = USUAL_RUN;
+    let has_own_load = ["workload", "workload.ops", "workload.every"].into_iter().any(is_given);
+    if has_transfers(scenario) && has_crashes && !has_own_load {
+        let given = values("run_for").filter_map(|value| json::from_value::<Span>(value).ok()).min();
+        // The load keeps its rate, at which retries do not overload the clients.
+        let gap = Span(USUAL_RUN.0 / TRANSFERS);
+        run_for = given.unwrap_or(gap.times(needs.transfers));
+        scenario["workload"]["ops"] = (run_for.0 / gap.0).clamp(TRANSFERS, TRANSFERS_TO_BLOCK).into();
+    }
+    let is_long = |repair: &Span| *repair > USUAL_REPAIR && repair.times(REPAIRS_PER_RUN) > run_for;
+    if is_given("run_for") {
+        None
+    } else if let Some(repair) = repair.filter(is_long) {
+        Some(lengthen(scenario, repair))
+    } else if run_for > USUAL_RUN {
+        scenario["run_for"] = json!(run_for);
+        Some(format!("a run lasts {run_for}, so that crashes block some transfers; --set run_for=TIME changes that"))
+    } else {
+        None
+    }
 }
 
 /// Makes a run long enough for this repair time, and says so.
@@ -140,9 +201,10 @@ fn lengthen(scenario: &mut Value, repair: Span) -> String {
     let needed = repair.times(REPAIRS_PER_RUN);
     let run_for = needed.min(LONGEST_RUN);
     scenario["run_for"] = json!(run_for);
-    // The load keeps its rate, unless each operation has a client of its own.
-    let workload = &scenario["workload"];
-    if let Some(ops) = workload["ops"].as_u64().filter(|&ops| workload["clients"] != ops) {
+    // The load keeps its rate. A commit protocol has enough transfers already.
+    if let Some(ops) = scenario["workload"]["ops"].as_u64()
+        && !has_transfers(scenario)
+    {
         scenario["workload"]["ops"] = ops.saturating_mul(run_for.0 / USUAL_RUN.0).into();
     }
     if needed > run_for {

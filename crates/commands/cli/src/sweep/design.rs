@@ -38,6 +38,10 @@ pub struct Design {
     /// 0.6, they come one at a time, and often at a node's next event.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub independent_crashes: bool,
+    /// Whether `crashes` is the rate of a cluster with the scenario's own nodes, so that a larger cluster has more
+    /// crashes. In the sweeps of version 0.7, clusters of all sizes have that many.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub crashes_grow_with_nodes: bool,
     /// The axes of the grid.
     pub vary: Vec<Axis>,
     /// The seeds of every cell: the first one, and the one after the last. All cells share them, so that curves differ
@@ -177,6 +181,7 @@ impl Design {
             scenario: scenario.clone(),
             scenarios: BTreeMap::new(),
             independent_crashes: false,
+            crashes_grow_with_nodes: false,
             vary: Vec::new(),
             seeds: [0, if is_application(scenario) { APPLICATION_SEEDS } else { SEEDS }],
             application: None,
@@ -232,8 +237,12 @@ impl Design {
         values.iter_mut().chain([&mut scenario]).for_each(|value| substitute_variables(value, &named));
         let settings: Vec<(&String, &Value)> = settings.iter().map(|&(path, _)| path).zip(&values).collect();
         let crashes = if self.independent_crashes { Crashes::Independent } else { Crashes::AlwaysOneAtATime };
-        let notes = settings::apply(&mut scenario, &settings, crashes);
-        Ok((scenario, notes.map_err(|why| ScenarioError::new("", why))?))
+        let mut notes =
+            settings::apply(&mut scenario, &settings, crashes).map_err(|why| ScenarioError::new("", why))?;
+        if self.crashes_grow_with_nodes {
+            notes.extend(self.scale_crashes(&mut scenario));
+        }
+        Ok((scenario, notes))
     }
 
     /// Returns the scenario that these settings start from.
@@ -295,6 +304,7 @@ impl Design {
             (self.scenario != other.scenario || self.scenarios != other.scenarios, "the scenario"),
             (self.vary != other.vary, "the grid"),
             (self.independent_crashes != other.independent_crashes, "the schedule of crashes"),
+            (self.crashes_grow_with_nodes != other.crashes_grow_with_nodes, "the crash rate of a node"),
             (self.application != other.application, "the application"),
             (self.seeds != other.seeds, "the range of seeds"),
             (self.precision != other.precision, "the precision target"),
@@ -439,7 +449,7 @@ impl Design {
 const VARIABLE_PREFIX: char = '$';
 
 /// Returns whether a setting is the same as another, or a part of it.
-fn is_part_of(path: &str, whole: &str) -> bool {
+pub(crate) fn is_part_of(path: &str, whole: &str) -> bool {
     path.strip_prefix(whole).is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '[']))
 }
 

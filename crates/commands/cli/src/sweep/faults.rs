@@ -8,9 +8,11 @@ use super::axis::Axis;
 use super::design::Design;
 use crate::settings::{self, PlainFault};
 use seedstorm_application::spec::PROTOCOL;
+use seedstorm_base::json;
 use seedstorm_base::time::Span;
-use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_kernel::scenario::setting::{get, set};
+use seedstorm_kernel::scenario::{Nodes, ScenarioError};
+use seedstorm_model::fault::Target;
 
 /// The axes of a sweep that names none.
 const IN_TURN: [&str; 4] =
@@ -52,11 +54,53 @@ impl Design {
         numbers.map(|cell| Some(self.scenario(cell).ok()?.value().clone()))
     }
 
-    /// Lets crashes come at random times and independently. A design in which that changes nothing stays equal to those
-    /// that version 0.6 has stored.
+    /// Lets crashes come at random times and independently, and lets each node keep its rate if the number of nodes
+    /// varies. A design in which that changes nothing stays equal to those that earlier versions have stored.
     pub(crate) fn choose_crash_schedule(&mut self) {
         let with = |independent_crashes| Self { independent_crashes, ..self.clone() };
         self.independent_crashes = with(true).some_scenarios().ne(with(false).some_scenarios());
+        let rate = PlainFault::Crashes.name();
+        let has_rate =
+            !self.scenario["faults"][rate].is_null() || self.vary.iter().flat_map(Axis::paths).any(|path| path == rate);
+        if has_rate && self.varies_nodes() {
+            let with = |crashes_grow_with_nodes| Self { crashes_grow_with_nodes, ..self.clone() };
+            self.crashes_grow_with_nodes = with(true).some_scenarios().ne(with(false).some_scenarios());
+        }
+    }
+
+    /// Returns whether an axis varies the size of the cluster, or of one of its groups.
+    pub(crate) fn varies_nodes(&self) -> bool {
+        let varied = self.vary.iter().filter(|axis| axis.points.len() > 1);
+        varied.flat_map(Axis::paths).any(|path| path.split('.').next() == Some("nodes"))
+    }
+
+    /// Gives the nodes of a cell the crash rate that they have in a cluster of the scenario's own size, and says so.
+    pub(super) fn scale_crashes(&self, cell: &mut Value) -> Option<String> {
+        let crash = &cell["faults"]["crash"];
+        if crash["per"] != "spread" {
+            return None;
+        }
+        let [usual, own] = [&self.scenario, &*cell].map(|scenario| crashing_nodes(scenario, &crash["who"]));
+        let (usual, every) = (usual?, json::from_value::<Span>(&crash["every"]).ok()?);
+        let scaled = (u128::from(every.0) * u128::from(usual)).checked_div(own?.into())?;
+        if own != Some(usual) {
+            cell["faults"]["crash"]["every"] = json!(Span(scaled.try_into().ok()?));
+        }
+        Some(format!(
+            "that rate is for a cluster of {usual}; every node keeps its share, so more nodes have more crashes"
+        ))
+    }
+
+    /// Returns whether the cells differ in the nodes that can crash, but not in the rate of crashes in the cluster.
+    pub(crate) fn larger_clusters_crash_less(&self) -> bool {
+        if self.crashes_grow_with_nodes || !self.varies_nodes() {
+            return false;
+        }
+        let sharing = self.some_scenarios().flatten().filter_map(|scenario| {
+            let crash = &scenario["faults"]["crash"];
+            if crash.is_null() || crash["per"] == "node" { None } else { crashing_nodes(&scenario, &crash["who"]) }
+        });
+        sharing.collect::<BTreeSet<u64>>().len() > 1
     }
 
     /// A high rate shortens the default duration of its faults. This gives all cells the shortest of these durations,
@@ -130,4 +174,18 @@ impl Design {
             .find_map(|it| settings::too_rare(&scenario, &axis.name, it))
             .map(|note| note + " --force")
     }
+}
+
+/// The number of nodes among which crashes with this target choose, if it depends on the size of the cluster.
+fn crashing_nodes(scenario: &Value, who: &Value) -> Option<u64> {
+    let nodes: Nodes = scenario.get("nodes").map_or_else(|| Ok(Nodes::default()), json::from_value).ok()?;
+    let target = if who.is_null() { Target::Any } else { json::from_value(who).ok()? };
+    let groups = match target {
+        Target::Any => return Some(nodes.total()),
+        Target::Group(name) => vec![name],
+        Target::Groups(names) => names,
+        _ => return None,
+    };
+    let Nodes::Groups(sizes) = &nodes else { return Some(nodes.total()) };
+    groups.iter().map(|name| sizes.get(name).map(|size| u64::from(size.members) + u64::from(size.spare))).sum()
 }

@@ -24,6 +24,7 @@ fn design(vary: &[&str]) -> Design {
         scenario: Document::parse(LOSSY).unwrap().value().clone(),
         scenarios: BTreeMap::new(),
         independent_crashes: false,
+        crashes_grow_with_nodes: false,
         vary: vary.iter().map(|axis| axis::Axis::parse(axis).unwrap()).collect(),
         seeds: [0, 10],
         precision: None,

@@ -130,9 +130,10 @@ impl Args {
         self.vary.is_empty() && design.vary.len() == self.axes().len()
     }
 
-    /// Earlier versions took the name of a protocol for another scenario, let a swarm scale the varied settings, and
-    /// crashed one node at a time. Their results can be compared or completed only with the runs that they were
-    /// measured with. Returns whether the design has got the stored scenario.
+    /// Earlier versions took the name of a protocol for another scenario, let a swarm scale the varied settings,
+    /// crashed one node at a time, and gave clusters of all sizes the same number of crashes. Their results can be
+    /// compared or completed only with the runs that they were measured with. Returns whether the design has got the
+    /// stored scenario.
     fn keep_stored_runs(&self, design: &mut Design, console: &Console) -> bool {
         let (place, stored) = match &self.baseline {
             Some(file) => (file.clone(), Results::load(file).ok().map(|results| results.header)),
@@ -156,6 +157,10 @@ impl Args {
         if design.independent_crashes && !stored.independent_crashes {
             design.independent_crashes = false;
             note("crashes keep the schedule of these results: one at a time, and often at a node's next event");
+        }
+        if design.crashes_grow_with_nodes && !stored.crashes_grow_with_nodes {
+            design.crashes_grow_with_nodes = false;
+            note("crashes keep the rate of these results, which is the same for clusters of all sizes");
         }
         let mut scaled = design.scenario.clone();
         scaled.get_mut("faults").and_then(Value::as_object_mut).and_then(|faults| faults.remove("swarm_except"));

@@ -24,6 +24,8 @@ pub(super) enum Sample {
     Dashed { colour: RGBColor },
     /// Published values.
     Hollow { shape: usize, colour: RGBColor },
+    /// A value from a handful of runs.
+    Scarce { shape: usize, colour: RGBColor },
     /// A value below the axis.
     Below { colour: RGBColor },
     /// A value that is only known to be larger, in a distribution or not.
@@ -75,6 +77,7 @@ fn sample(scene: &mut Scene, sample: Sample, x: f64, y: f64) {
         }
         Sample::Dashed { colour } => scene.dashed(&ends, LINE_WIDTH, colour, DASHES),
         Sample::Hollow { shape, colour } => marker::draw_hollow(scene, shape, middle, colour),
+        Sample::Scarce { shape, colour } => marker::draw_scarce(scene, shape, middle, colour),
         Sample::Below { colour } => marker::draw_below_axis(scene, middle, colour),
         Sample::Open { colour, steps } => marker::draw_open(scene, steps, middle, colour),
     }

@@ -72,7 +72,8 @@ fn ends_upwards(axis: &Axis, all: &[Series]) -> Option<[f64; 2]> {
         Scale::Log => [values().fold(f64::INFINITY, f64::min) / 10.0, f64::MAX],
         Scale::Nines => [0.0, 1.0 - (1.0 - values().fold(0.0, f64::max)) / 10.0],
     };
-    let ends = all.iter().flat_map(|series| series.points.iter().flat_map(|point| [point.low, point.high]));
+    let banded = all.iter().flat_map(|series| &series.points).filter(|point| !point.scarce);
+    let ends = banded.flat_map(|point| [point.low, point.high]);
     let shown = ends.filter(|end| (least..=most).contains(end));
     let ends = range(&axis.unit, axis.scale, all.iter().flat_map(Series::values).chain(shown))?;
     Some(extend_to_zero(axis.scale, ends))
@@ -146,6 +147,11 @@ fn entries(chart: &Chart, all: &[Series], steps: bool) -> Vec<Entry> {
         let name = if steps { "remaining values are larger" } else { "lower bound" };
         entries.push(Entry { sample: Sample::Open { colour: only(&has_open_point), steps }, name: name.to_owned() });
     }
+    let has_scarce_point = |series: &Series| series.points.iter().any(|point| point.scarce && !point.open);
+    if let Some(shape) = all.iter().position(has_scarce_point) {
+        let sample = Sample::Scarce { shape, colour: only(&has_scarce_point) };
+        entries.push(Entry { sample, name: "from only a few runs".to_owned() });
+    }
     entries
 }
 
@@ -216,11 +222,11 @@ impl LinePainter<'_> {
     }
 
     /// Draws the confidence intervals: whiskers in categories and at single points, otherwise a band. A point that is
-    /// only a lower bound has none.
+    /// only a lower bound or that is scarce has none.
     fn band(&self, scene: &mut Scene, n: usize, series: &Series) {
         let colour = series_colour(n);
         let points: Vec<Point> = self.points(series).copied().collect();
-        for part in points.split(|point| point.open) {
+        for part in points.split(|point| point.open || point.scarce) {
             if part.iter().all(|point| point.low == point.high) {
                 continue;
             }
@@ -256,7 +262,7 @@ impl LinePainter<'_> {
         if !self.is_by_name() {
             let points: Vec<Point> = self.points(series).copied().collect();
             // Between points that are only lower bounds, the course is unknown.
-            for part in points.split(|point| point.open && !self.steps) {
+            for part in points.split(|point| point.open && !self.steps || point.scarce) {
                 let places: Vec<(f64, f64)> = part.iter().map(|point| (point.x, point.y)).collect();
                 let path = self.path(n, &places);
                 if path.len() > 1 {
@@ -288,7 +294,10 @@ impl LinePainter<'_> {
         for point in points.iter().filter(|point| point.open) {
             marker::draw_open(scene, self.steps, self.at(n, point.x, point.y), series_colour(n));
         }
-        for point in points.iter().skip(first).step_by(stride).filter(|point| !point.open) {
+        for point in points.iter().filter(|point| point.scarce && !point.open) {
+            marker::draw_scarce(scene, n, self.at(n, point.x, point.y), series_colour(n));
+        }
+        for point in points.iter().skip(first).step_by(stride).filter(|point| !point.open && !point.scarce) {
             let at = self.at(n, point.x, point.y);
             if self.chart.y.scale == Scale::Log && point.y <= 0.0 {
                 marker::draw_below_axis(scene, at, series_colour(n));

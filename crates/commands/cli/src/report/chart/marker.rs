@@ -82,6 +82,11 @@ pub(super) fn draw_hollow(scene: &mut Scene, shape: usize, at: Place, colour: RG
     outline(scene, shape, at, RADIUS + 2.6, colour);
 }
 
+/// Draws a hollow marker that is no larger than a filled one.
+pub(super) fn draw_scarce(scene: &mut Scene, shape: usize, at: Place, colour: RGBColor) {
+    outline(scene, shape, at, RADIUS, colour);
+}
+
 /// Draws a hollow triangle that points downwards.
 pub(super) fn draw_below_axis(scene: &mut Scene, at: Place, colour: RGBColor) {
     draw(scene, DOWNWARDS, at, RADIUS, BACKGROUND);

@@ -17,7 +17,7 @@ fn axis(name: &str, unit: Unit, scale: Scale) -> Axis {
 }
 
 fn point(x: f64, y: f64, around: f64) -> Point {
-    Point { x, y, low: y - around, high: y + around, open: false }
+    Point { x, y, low: y - around, high: y + around, open: false, scarce: false }
 }
 
 fn elections() -> Chart {

@@ -2,6 +2,8 @@
 
 mod notes;
 
+use super::conditions;
+use super::words::protocol_words;
 use crate::report::history::explanation::shorten_middle;
 use crate::report::terminal::{plural, visible};
 use crate::sweep::axis::Axis;
@@ -23,6 +25,8 @@ pub(super) fn short_name(name: &str, most: usize) -> String {
 pub(super) fn label<'a>(axis: &str, label: &'a str) -> &'a str {
     if matches!(condition(axis), Some((_, "kill_every"))) && Axis::position_of(label) == Some(0.0) {
         NEVER
+    } else if axis == "protocol" {
+        protocol_words(label)
     } else {
         label
     }
@@ -75,14 +79,11 @@ pub(super) fn cell_name(design: &Design, at: &[String]) -> String {
 /// Describes the size of the grid, and the settings that all cells share.
 pub(super) fn grid_text(results: &Results, runs: u64) -> String {
     let design = &results.header.design;
-    let (mut sizes, mut fixed) = (Vec::new(), Vec::new());
-    for axis in &design.vary {
-        match axis.points.as_slice() {
-            [only] => fixed.push(format!("{}={}", axis.name, only.label)),
-            _ if design.is_in_turn(axis) => {}
-            points => sizes.push(format!("{} values of {}", points.len(), axis.name)),
-        }
-    }
+    let combined = design.vary.iter().filter(|axis| axis.points.len() > 1 && !design.is_in_turn(axis));
+    let mut sizes: Vec<String> =
+        combined.map(|axis| format!("{} values of {}", axis.points.len(), axis.name)).collect();
+    let fixed: Vec<String> =
+        conditions::settings(design).iter().map(|(name, value)| format!("{name}={value}")).collect();
     let mut text = plural(results.cells.len() as u64, "cell");
     sizes.extend(cell_columns(design).last().filter(|_| design.has_turns()).map(|it| format!("one {it} at a time")));
     if !sizes.is_empty() {

@@ -13,7 +13,7 @@ use serde_json::{Map, Value};
 use super::words::{axis_words, protocol_words};
 use crate::report::chart::{self, Body, Chart, Heat, Point, PublishedValue, Scale, Series};
 use crate::sweep::axis::{self, Axis};
-use crate::sweep::cell::{Figure, TAIL_LENGTH, tail_share};
+use crate::sweep::cell::{Cell, Figure, TAIL_LENGTH, tail_share};
 use crate::sweep::chart_spec::{ChartSpec, Kind, Published, Side};
 use crate::sweep::design::{Design, is_violation};
 use crate::sweep::results::Results;
@@ -171,7 +171,7 @@ impl<'a> ChartBuilder<'a> {
     }
 
     /// Returns the cell at these points. On axes that are not given, the first visible point is used.
-    fn cell(&self, at: &[(usize, usize)]) -> Option<&'a crate::sweep::cell::Cell> {
+    fn cell(&self, at: &[(usize, usize)]) -> Option<&'a Cell> {
         let mut coordinates = Vec::new();
         for points in &self.shown {
             coordinates.push(*points.first()?);
@@ -252,7 +252,7 @@ impl<'a> ChartBuilder<'a> {
                 (None, None) => Some(0.0),
             };
             if let (Some(x), Some(figure)) = (x, cell.figure_of(part, &self.spec.figure)) {
-                points.extend(self.point(x, &figure));
+                points.extend(self.point(x, &figure).map(|point| Point { scarce: cell.is_scarce(&figure), ..point }));
             }
         }
         points
@@ -264,19 +264,14 @@ impl<'a> ChartBuilder<'a> {
         let y = figure.value;
         // An interval without a bound is drawn as if it ended at the value.
         let (low, high) = (figure.low.unwrap_or(y), figure.high.unwrap_or(y));
+        let point = Point { x, y, low, high, open: figure.above, scarce: false };
         if self.spec.nines && !Scale::Nines.has(y) {
-            return figure.low.filter(|&low| Scale::Nines.has(low)).map(|low| Point {
-                x,
-                y: low,
-                low,
-                high,
-                open: true,
-            });
+            return figure.low.filter(|&low| Scale::Nines.has(low)).map(|low| Point { y: low, open: true, ..point });
         }
         if has_no_band(self.results, &self.spec.figure, y) {
-            return Some(Point { x, y, low: y, high: y, open: false });
+            return Some(Point { low: y, high: y, open: false, ..point });
         }
-        Some(Point { x, y, low, high, open: figure.above })
+        Some(point)
     }
 
     /// Returns the values predicted along a line, with more points than were measured if possible.
@@ -343,7 +338,7 @@ impl<'a> ChartBuilder<'a> {
             }
             let is_whole = levels.len() == if is_tail { 90 + TAIL_LENGTH } else { 101 };
             let last = levels.len().saturating_sub(1);
-            let point = |(n, (x, y))| Point { x, y, low: y, high: y, open: !is_whole && n == last };
+            let point = |(n, (x, y))| Point { x, y, low: y, high: y, open: !is_whole && n == last, scarce: false };
             let points = levels.into_iter().enumerate().map(point).collect();
             Some(Series { name: self.name(&combination), points, ..Series::default() })
         };
@@ -358,8 +353,10 @@ impl<'a> ChartBuilder<'a> {
             self.shown[axis].iter().map(|&point| self.design.vary[axis].points[point].label.clone()).collect()
         };
         let metric = self.figure_metric(&self.spec.figure);
+        let is_scarce = |cell: &Cell| cell.figure(&self.spec.figure).is_some_and(|figure| cell.is_scarce(&figure));
         let cell = |row: usize, column: usize| {
-            self.cell(&[(y, row), (x, column)])?.figure(&self.spec.figure).map(|figure| figure.value)
+            let cell = self.cell(&[(y, row), (x, column)]).filter(|cell| !is_scarce(cell))?;
+            cell.figure(&self.spec.figure).map(|figure| figure.value)
         };
         // Values grow upwards, but the rows of a heat map start at the top.
         let rows: Vec<usize> = self.shown[y].iter().rev().copied().collect();
@@ -373,7 +370,7 @@ impl<'a> ChartBuilder<'a> {
             unit: unit(metric.unit),
             scale: self.scale(Side::Y),
             zero: "none".to_owned(),
-            absent: "no data".to_owned(),
+            absent: if self.results.cells.iter().any(is_scarce) { "too few runs" } else { "no data" }.to_owned(),
         })
     }
 

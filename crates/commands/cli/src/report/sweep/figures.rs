@@ -1,7 +1,7 @@
 //! Formatting of figures for people.
 
-use crate::report::terminal::count;
-use crate::sweep::cell::Figure;
+use crate::report::terminal::{count, plural};
+use crate::sweep::cell::{Cell, Figure};
 use crate::sweep::results::Results;
 use crate::sweep::sample::Unit;
 use crate::sweep::unit_of;
@@ -81,6 +81,12 @@ impl Notation {
     pub(super) fn known_value(self, figure: &Figure) -> String {
         let above = if figure.above { "> " } else { "" };
         above.to_owned() + &self.value(figure.value)
+    }
+
+    /// Formats the value of a figure of a cell, with the number of its runs if that is only a handful.
+    pub(super) fn value_in(self, cell: &Cell, figure: &Figure) -> String {
+        let value = self.known_value(figure);
+        if cell.is_scarce(figure) { format!("{value} ({})", plural(figure.runs, "run")) } else { value }
     }
 
     pub(super) fn interval(self, figure: &Figure) -> String {

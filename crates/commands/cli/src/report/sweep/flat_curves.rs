@@ -2,13 +2,16 @@
 
 use std::collections::BTreeMap;
 
+use super::application::occurs;
 use super::charts::{figure_words, has_no_band, headlines, misleading_uptime};
+use super::meaning::has_liveness_check;
+use super::notes::HARMS;
 use super::page::listed;
 use crate::settings::{self, PlainFault, SHORT_NAMES, fault_kind, random_faults};
 use crate::sweep::axis::{Axis, Unit};
-use crate::sweep::cell::Figure;
+use crate::sweep::cell::{Cell, Figure};
 use crate::sweep::results::Results;
-use crate::sweep::sample::metric_of;
+use crate::sweep::sample::{RECOVERY, metric_of};
 
 /// How a figure changes along an axis.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -28,9 +31,11 @@ impl Curve {
         for cell in &results.cells {
             let mut others = results.header.design.coordinates(cell.cell);
             others.remove(axis);
-            let drawn = cell.figure(figure).map(|it| match has_no_band(results, figure, it.value) {
-                true => Figure { low: None, high: None, ..it },
-                false => it,
+            let drawn = cell.figure(figure).filter(|it| !cell.is_scarce(it)).map(|it| {
+                match has_no_band(results, figure, it.value) {
+                    true => Figure { low: None, high: None, ..it },
+                    false => it,
+                }
             });
             lines.entry(others).or_default().extend(drawn);
         }
@@ -62,16 +67,23 @@ pub(super) fn notes(results: &Results) -> Vec<String> {
         let why = "it counts only the waits for a repair, and not operations that are lost, slow or aborted";
         notes.push(format!("uptime is far above availability in some cells: {why}"));
     }
-    let compared = design.vary.iter().filter(|axis| axis.name == "protocol" && axis.points.len() > 1);
-    if compared.flat_map(|axis| &axis.points).any(|point| point.set.get("protocol").is_some_and(|it| it == "paxos")) {
-        notes.push(
-            "paxos decides only once, and then repeats that value; multi_paxos keeps a log, as raft does".to_owned(),
-        );
+    let mut axes = Vec::new();
+    for (n, axis) in design.vary.iter().enumerate().filter(|(_, it)| it.points.len() > 1 && it.name != "protocol") {
+        if changes_nothing(results, n) {
+            let why = "it matters only with other faults or settings, which `list protocols` describes";
+            notes.push(format!("{} changes none of the metrics in these runs: {why}", axis.name));
+        } else {
+            axes.push((n, axis));
+        }
     }
-    let axes = || design.vary.iter().enumerate().filter(|(_, axis)| axis.points.len() > 1 && axis.unit != Unit::Names);
-    for figure in headlines(results) {
+    // Transactions that do not commit abort, and other notes explain the rest.
+    let is_explained = |figure: &str| {
+        let is_absent_harm = HARMS.iter().any(|(harm, _)| *harm == figure) && !occurs(results, None, figure);
+        is_absent_harm || figure == "aborted" || metric_of(figure) == RECOVERY && has_liveness_check(design)
+    };
+    for figure in headlines(results).into_iter().filter(|figure| !is_explained(figure)) {
         let mut by_reason: Vec<(bool, String, Vec<&str>)> = Vec::new();
-        for (n, axis) in axes() {
+        for (n, axis) in axes.iter().copied() {
             let curve = Curve::of(results, &figure, n);
             let Some(reason) = reason(results, (&figure, curve), n) else { continue };
             let is_absent = curve == Curve::Absent;
@@ -89,6 +101,17 @@ pub(super) fn notes(results: &Results) -> Vec<String> {
         }));
     }
     notes
+}
+
+/// Whether all metrics were measured, and each is the same at all points of an axis that is no fault.
+fn changes_nothing(results: &Results, axis: usize) -> bool {
+    let design = &results.header.design;
+    let is_like_first = |cell: &Cell| {
+        let mut first = design.coordinates(cell.cell);
+        first[axis] = 0;
+        design.cell_at(&first).and_then(|first| results.cell(first)).is_some_and(|first| first.figures == cell.figures)
+    };
+    design.metrics.is_empty() && varied_kind(&design.vary[axis]).is_none() && results.cells.iter().all(is_like_first)
 }
 
 /// The kind of fault that an axis varies.
@@ -111,12 +134,23 @@ fn reason(results: &Results, (figure, curve): (&str, Curve), axis: usize) -> Opt
     let has_loss = scenario["network"]["loss"].as_str().and_then(Axis::position_of).is_some_and(|loss| loss > 0.0);
     kinds.retain(|&kind| design.vary.iter().all(|axis| varied_kind(axis) != Some(kind)));
     let is_of_crashes = varied.is_some_and(|kind| CRASHES.contains(&kind));
+    let is_of_rate = design.vary[axis].paths().any(|path| settings::path_of(path) == PlainFault::Crashes.path());
     let is_faultless = varied.is_none() && random_faults(scenario).is_empty() && !has_timeline && !has_loss;
     Some(match metric_of(figure) {
         "detection_time" if !has_crashes => "no node crashes, so there is nothing to detect".to_owned(),
-        "blocked_until_restart" if !has_crashes => {
+        "blocked" | "blocked_per_transaction" | "blocked_time" | "blocked_until_restart" if !has_crashes => {
             "it counts crashes of the coordinator, and no node crashes".to_owned()
         }
+        "blocked_time" if is_of_rate && curve != Curve::Absent => {
+            "it depends on how long the coordinator is down, and not on how often it crashes".to_owned()
+        }
+        "blocked_until_restart" if !occurs(results, None, figure) && design.protocols().iter().eq(["three_phase"]) => {
+            "the participants of three-phase commit decide without their coordinator".to_owned()
+        }
+        "blocked_until_restart" if is_of_crashes && !is_of_rate => {
+            "it depends on how often the coordinator crashes, and not on how long it is down".to_owned()
+        }
+        "residue" if !occurs(results, None, figure) => "the update reaches all nodes in every run".to_owned(),
         "detection_time" if is_of_crashes && curve != Curve::Absent => {
             "it depends on the detector's timeouts, and not on how often nodes crash".to_owned()
         }
@@ -136,6 +170,7 @@ fn reason(results: &Results, (figure, curve): (&str, Curve), axis: usize) -> Opt
             format!("the scenario's other faults ({}) may hide the effect", kinds.join(", "))
         }
         _ if curve == Curve::Absent => "too few runs have measured it; try longer runs or more faults".to_owned(),
+        _ if design.vary[axis].unit == Unit::Names => "any effect is smaller than the noise of these runs".to_owned(),
         _ if curve == Curve::Constant => "these values make no difference to it; try a wider range".to_owned(),
         _ => "any effect is smaller than the noise; try a wider range or more --seeds".to_owned(),
     })

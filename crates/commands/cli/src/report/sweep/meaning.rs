@@ -3,13 +3,26 @@
 use serde_json::Value;
 
 use crate::sweep::design::Design;
-use crate::sweep::sample::Metric;
+use crate::sweep::sample::{Metric, RECOVERY};
+use seedstorm_application::spec::PROTOCOL;
 use seedstorm_base::json;
 use seedstorm_base::time::Span;
 use seedstorm_model::workload::ClientPolicy;
 
+/// What `recovery` measures in the runs of state machines.
+pub(super) const LIVENESS_CHECK: &str = "the length of the liveness check that follows the swept faults, in which \
+    seedstorm cuts off nodes and sends operations of its own";
+
+/// Returns whether the runs end with that check. Those of programs only wait until the system works again.
+pub(super) fn has_liveness_check(design: &Design) -> bool {
+    design.scenario["protocol"] != PROTOCOL
+}
+
 /// Describes a metric for the runs of this design.
 pub(super) fn meaning(metric: &Metric, design: &Design) -> String {
+    if metric.name == RECOVERY && has_liveness_check(design) {
+        return LIVENESS_CHECK.to_owned();
+    }
     let mut about = metric.about.clone();
     if !is_varied(design, "settle") && span(&design.scenario["settle"]) == Some(Span::ZERO) {
         // Result files of earlier versions have the second wording.

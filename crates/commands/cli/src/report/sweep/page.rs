@@ -9,11 +9,13 @@ use std::fmt::{self, Write};
 
 use serde_json::Value;
 
-use super::application::{cell_columns, cell_labels, grid_text, varied};
+use super::application::{cell_columns, cell_labels, grid_text, label, varied};
 use super::charts::{DrawnChart, featured_and_rest, figure_words, headlines, rank};
 use super::figures::Notation;
 use super::meaning::meaning;
-use super::words::{axis_words, protocol};
+use super::notes::notes;
+use super::suggestions::{Suggestion, suggestions};
+use super::words::{axis_words, protocol, protocol_words};
 use crate::report::chart::{Body, ChartError};
 use crate::report::html::Escaped;
 use crate::report::terminal::{count, plural};
@@ -79,12 +81,16 @@ impl Page<'_> {
             }
         };
         writeln!(page, "<p class=\"dim\">{}. {verdict}</p>", Escaped(size))?;
-        let notes = [header.design.fault_notes(), super::flat_curves::notes(self.results)].concat();
-        for sentence in notes.into_iter().chain(super::promises::sentences(self.results)) {
+        let shown = shown_figures(self.results, self.charts);
+        for sentence in [header.design.fault_notes(), notes(self.results, &shown)].concat() {
             writeln!(page, "<p class=\"dim\">{}.</p>", Escaped(sentence))?;
         }
         for name in self.results.without_value() {
             writeln!(page, "<p class=\"dim\">{} was requested, but has no value in any cell.</p>", Escaped(name))?;
+        }
+        for Suggestion { about, arguments } in suggestions(self.results, &shown) {
+            let [about, arguments] = [about, arguments].map(Escaped);
+            writeln!(page, "<p class=\"dim\">See also <code>seedstorm {arguments}</code>: {about}</p>")?;
         }
         Ok(())
     }
@@ -185,7 +191,7 @@ impl Page<'_> {
                     write!(page, "<td>–")?;
                     continue;
                 };
-                let [value, rest] = [notation.known_value(&figure), notation.uncertainty(&figure)].map(Escaped);
+                let [value, rest] = [notation.value_in(cell, &figure), notation.uncertainty(&figure)].map(Escaped);
                 write!(page, "<td>{value} <span class=\"dim\">{rest}</span>")?;
             }
             writeln!(page, "</tr>")?;
@@ -240,23 +246,33 @@ impl Page<'_> {
     fn scenario(&self, page: &mut String) -> fmt::Result {
         let design = &self.results.header.design;
         let (before, after) = if self.is_application() {
-            ("<details><summary>Common settings</summary>", "</details>")
+            ("<details><summary>Common settings</summary>".to_owned(), "</details>")
+        } else if design.scenarios.is_empty() && protocol(design).is_none() {
+            ("<p class=\"dim\">Common settings:</p>".to_owned(), "")
         } else {
-            ("<p class=\"dim\">Common settings:</p>", "")
+            (scenario_heading(design.scenario["protocol"].as_str().unwrap_or_default()), "")
         };
         let text = Escaped(indented_json(&design.scenario, 0));
         writeln!(page, "<h2>Scenario</h2>\n{before}\n<pre class=\"scenario\">{text}</pre>{after}")?;
         for (protocol, scenario) in &design.scenarios {
-            let (protocol, text) = (Escaped(protocol), Escaped(indented_json(scenario, 0)));
-            writeln!(page, "<p class=\"dim\">Instead, for {protocol}:</p>\n<pre class=\"scenario\">{text}</pre>")?;
+            let (heading, text) = (scenario_heading(protocol), Escaped(indented_json(scenario, 0)));
+            writeln!(page, "{heading}\n<pre class=\"scenario\">{text}</pre>")?;
         }
         writeln!(page, "<p class=\"dim\">Varied settings:</p>\n<dl>")?;
         for axis in &design.vary {
-            let labels: Vec<&str> = axis.points.iter().map(|point| point.label.as_str()).collect();
+            let labels: Vec<&str> = axis.points.iter().map(|point| label(&axis.name, &point.label)).collect();
             writeln!(page, "<dt>{}<dd>{}", Escaped(&axis.name), Escaped(labels.join(", ")))?;
         }
         writeln!(page, "</dl>")
     }
+}
+
+/// Introduces the scenario of a protocol by the name that the rest of the page gives it.
+fn scenario_heading(protocol: &str) -> String {
+    format!(
+        "<p class=\"dim\">The settings of {}, as a scenario file states them:</p>",
+        Escaped(protocol_words(protocol))
+    )
 }
 
 /// A heat map with more columns than this scrolls, because its text would be too small if it shrank.
@@ -391,6 +407,11 @@ pub(super) fn with_headlines(results: &Results, figures: Vec<String>) -> Vec<Str
     }
     columns.sort_by_key(|figure| rank(figure) > 0);
     columns
+}
+
+/// Returns the figures that the tables or the charts of a sweep show.
+pub(super) fn shown_figures(results: &Results, charts: &[RenderedChart]) -> Vec<String> {
+    with_headlines(results, chart_figures(results, charts.iter()))
 }
 
 /// Says in a sentence how far a chart agrees with theory.

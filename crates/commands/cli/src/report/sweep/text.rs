@@ -2,10 +2,12 @@
 
 use serde::Serialize;
 
-use super::application::{cell_columns, cell_labels, cell_name, grid_text, notes, part_name};
+use super::application::{self, cell_columns, cell_labels, cell_name, grid_text, part_name};
 use super::charts::{MAIN_RANK_MAX, TheoryComparison, figure_words, headlines, rank};
 use super::figures::Notation;
-use super::page::{RenderedChart, agreement_text, chart_figures, heading, with_headlines};
+use super::notes::notes;
+use super::page::{RenderedChart, agreement_text, chart_figures, heading, shown_figures, with_headlines};
+use super::suggestions::{Suggestion, suggestions};
 use crate::report::TextFormat;
 use crate::report::chart::ChartError;
 use crate::report::terminal::{Table, TextReport, TextStyle, count, plural, visible, wrapped};
@@ -48,14 +50,9 @@ pub(crate) fn text_for(
     } else {
         add_table(&mut out, results, &columns(results, figures));
     }
-    for note in super::flat_curves::notes(results) {
+    let shown = shown_figures(results, charts);
+    for note in application::notes(results).into_iter().chain(notes(results, &shown)) {
         out.row_in(TextStyle::Warning, "note", &note);
-    }
-    for note in notes(results) {
-        out.row_in(TextStyle::Warning, "note", &note);
-    }
-    for sentence in super::promises::sentences(results) {
-        out.row_in(TextStyle::Warning, "note", &sentence);
     }
     let broken: u64 = results.cells.iter().flat_map(|cell| cell.broke.values()).sum();
     if broken > 0 {
@@ -69,6 +66,10 @@ pub(crate) fn text_for(
     for drawn in charts.iter().map(|chart| &chart.drawn).filter(|drawn| drawn.has_prediction()) {
         let style = if drawn.mismatches.len() * 10 > drawn.compared { TextStyle::Warning } else { TextStyle::Plain };
         out.row_in(style, "theory", &agreement_text(drawn));
+    }
+    for Suggestion { about, arguments } in suggestions(results, &shown) {
+        out.row("see also", &about);
+        out.row_to_copy("", &command(&arguments));
     }
     let drawn = charts.iter().filter(|chart| chart.svg.is_some()).count();
     let pictures = if drawn < charts.len() {
@@ -239,7 +240,7 @@ fn application_table(results: &Results, figures: &[String], with_intervals: bool
 fn add_figures(row: &mut Vec<String>, cell: &Cell, figures: &[String], notations: &[Notation], with_intervals: bool) {
     for (name, notation) in figures.iter().zip(notations) {
         let figure = cell.figure(name);
-        row.push(figure.map_or_else(|| "-".to_owned(), |figure| notation.known_value(&figure)));
+        row.push(figure.map_or_else(|| "-".to_owned(), |figure| notation.value_in(cell, &figure)));
         row.extend(with_intervals.then(|| figure.map_or_else(String::new, |figure| notation.interval(&figure))));
     }
 }
@@ -296,6 +297,9 @@ pub struct SweepDocument<'a> {
     /// What the reader should know about the figures.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     notes: Vec<String>,
+    /// Commands that answer what the sweep leaves open.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    see_also: Vec<Suggestion>,
     #[serde(skip_serializing_if = "Option::is_none")]
     baseline: Option<&'a Comparison>,
     exit_code: u8,
@@ -321,5 +325,8 @@ pub fn document<'a>(
         let theory = drawn.theory?.name;
         Some(Agreement { chart: &drawn.name, theory, held: drawn.compared, parted: &drawn.mismatches })
     });
-    SweepDocument { results, theory: theory.collect(), notes: notes(results), baseline, exit_code }
+    let shown = shown_figures(results, charts);
+    let (notes, see_also) =
+        ([application::notes(results), notes(results, &shown)].concat(), suggestions(results, &shown));
+    SweepDocument { results, theory: theory.collect(), notes, see_also, baseline, exit_code }
 }

@@ -11,6 +11,7 @@ pub(super) fn protocol_words(name: &str) -> &str {
         "heartbeat" => "Heartbeats",
         "multi_paxos" => "Multi-Paxos",
         "paxos" => "Paxos",
+        "primary_backup" => "Primary-backup",
         "raft" => "Raft",
         "three_phase" => "Three-phase commit",
         "two_phase" => "Two-phase commit",

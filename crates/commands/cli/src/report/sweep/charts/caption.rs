@@ -2,6 +2,7 @@
 
 use super::ChartBuilder;
 use crate::report::chart::{Body, Series};
+use crate::report::sweep::conditions;
 use crate::report::sweep::meaning::meaning;
 use crate::report::sweep::words::axis_words;
 use crate::report::terminal::{count, plural};
@@ -32,8 +33,9 @@ impl ChartBuilder<'_> {
         let about = if about.is_empty() { String::new() } else { format!("{about}; ") };
         let tcp = self.design.tcp_note().map(|note| format!(" {note}.")).unwrap_or_default();
         format!(
-            "{own}{about}{fixed}{runs}{}.{}{}{}{}{}{}{tcp}",
+            "{own}{about}{fixed}{runs}{}.{}{}{}{}{}{}{}{tcp}",
             self.interval_text(body),
+            conditions::sentences(self.design),
             self.routes_text(),
             self.open_text(body),
             self.theory_text(body),
@@ -65,7 +67,7 @@ impl ChartBuilder<'_> {
             _ => return "",
         };
         let by_name = self.x.is_some_and(|axis| self.design.vary[axis].unit == Unit::Names);
-        let has_interval = |series: &&Series| series.points.iter().any(|point| point.low < point.high);
+        let has_interval = |series: &&Series| series.points.iter().any(|point| point.low < point.high && !point.scarce);
         let drawn: Vec<&Series> = all.iter().filter(has_interval).collect();
         if drawn.is_empty() {
             ""

@@ -37,7 +37,7 @@ fn points(course: &CellCourse, figure: &str) -> Vec<Point> {
     let point = |(slot, value): (usize, &Option<SlotValue>)| {
         let (x, value) = ((slot as f64 + 0.5) * course.slot, (*value)?);
         let [low, high] = value.runs.unwrap_or([value.value; 2]);
-        Some(Point { x, y: value.value, low, high, open: value.above })
+        Some(Point { x, y: value.value, low, high, open: value.above, scarce: false })
     };
     slots.filter_map(point).collect()
 }

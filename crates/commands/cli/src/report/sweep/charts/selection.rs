@@ -6,12 +6,17 @@ use std::iter;
 
 use super::{application_selection, longest_axis};
 use crate::report::chart::Body;
+use crate::report::sweep::application::occurs;
 use crate::report::sweep::flat_curves::Curve;
+use crate::report::sweep::notes::HARMS;
 use crate::report::sweep::page::RenderedChart;
-use crate::sweep::axis::Unit;
+use crate::settings::path_of;
+use crate::sweep::axis::{Axis, Unit};
+use crate::sweep::calm::is_commit;
 use crate::sweep::cell::Cell;
 use crate::sweep::chart_spec::{ChartSpec, Kind, Side};
-use crate::sweep::design::is_violation;
+use crate::sweep::design::{Design, is_part_of, is_violation};
+use crate::sweep::prepared::related_to;
 use crate::sweep::results::Results;
 use crate::sweep::sample::{VIOLATIONS, metric_of};
 use seedstorm_model::orchestrator::REPORTED;
@@ -31,7 +36,7 @@ const UPTIME_EXCESS_MAX: f64 = 0.1;
 
 /// The figures that may be drawn by default, each with its rank on the page. What a protocol is there for comes first,
 /// then what clients see, then causes and costs.
-const DEFAULT_FIGURES: [(&str, u8); 28] = [
+const DEFAULT_FIGURES: [(&str, u8); 29] = [
     ("committed", 1),
     ("aborted", 1),
     (AVAILABILITY, 2),
@@ -60,7 +65,11 @@ const DEFAULT_FIGURES: [(&str, u8); 28] = [
     ("residue", 1),
     ("rumors_per_node", 1),
     ("last_delay.p50", 1),
+    ("idle_traffic", 6),
 ];
+
+/// What commit protocols lead with if their crashes vary. They commit about the same share of their transactions.
+const BLOCKING: [&str; 2] = ["blocked_time.p50", "blocked_until_restart"];
 
 /// What clients lose. A figure is drawn by default if it is above zero in some cell, and then before all others.
 const LOSSES: [&str; 3] = ["lost_per_1000_crashes", "longest_loss.p90", "deleted_reads"];
@@ -125,7 +134,7 @@ pub fn chart_specs(results: &Results) -> Vec<ChartSpec> {
 /// Returns the figures that say most about these axes, best first: up to `count` of them, and all that show harm.
 fn most_telling(results: &Results, figures: Vec<String>, axes: &[usize], count: usize) -> Vec<String> {
     let design = &results.header.design;
-    let headlines = headlines(results);
+    let headlines = headlines_along(results, axes);
     let curve = |figure: &str| axes.iter().map(|&axis| Curve::of(results, figure, axis)).max().unwrap_or(Curve::Absent);
     let is_reported = |figure: &String| results.metric(figure).is_some_and(|metric| metric.about == REPORTED);
     let (mut chosen, mut others): (Vec<String>, Vec<String>) =
@@ -136,14 +145,25 @@ fn most_telling(results: &Results, figures: Vec<String>, axes: &[usize], count: 
     others.retain(|figure| figure != UPTIME || !misleading_uptime(results));
     // A single cell has no curves at all.
     if results.cells.len() > 1 {
-        others.retain(|figure| curve(figure) > Curve::Constant);
+        // How long three-phase commit blocks is the same everywhere, and that is its point.
+        let leads = |figure: &String| headlines == BLOCKING && figure == BLOCKING[0];
+        others.retain(|figure| curve(figure) > Curve::Constant || leads(figure));
     }
+    let main = headlines.iter().find(|figure| others.contains(figure));
     // A curve that is flat within its intervals is worth a chart if it is the main one, or if no other moves.
-    let is_telling = |figure: &String| curve(figure) == Curve::Moving || headlines.first() == Some(figure);
+    let is_telling = |figure: &String| curve(figure) == Curve::Moving || main == Some(figure);
     if others.iter().any(is_telling) {
         others.retain(is_telling);
     }
     others.sort_by_cached_key(|figure| (Reverse(protocols_of(results, figure).len()), rank(figure)));
+    if headlines == BLOCKING {
+        let place = |figure: &String| BLOCKING.iter().position(|it| it == figure).unwrap_or(BLOCKING.len());
+        others.sort_by_key(place);
+    }
+    if count > 1 && headlines.iter().all(|figure| curve(figure) != Curve::Moving) {
+        let missing = figures_of_prepared_sweeps(results).into_iter().find(|it| curve(it) == Curve::Moving);
+        chosen.extend(missing.filter(|figure| !others.contains(figure) && !chosen.contains(figure)));
+    }
     // The shares of a commit protocol do not show the requests that never became a transaction.
     let availability = others.iter().skip(count).find(|figure| *figure == AVAILABILITY && count > 1).cloned();
     chosen.extend(others.iter().take(count).cloned().chain(availability));
@@ -155,6 +175,12 @@ fn most_telling(results: &Results, figures: Vec<String>, axes: &[usize], count: 
         }
     }
     chosen
+}
+
+/// Returns the first figure of each built-in sweep about the same settings.
+fn figures_of_prepared_sweeps(results: &Results) -> Vec<String> {
+    let related = related_to(&results.header.design).into_iter().filter(|sweep| sweep.common_settings > 0);
+    related.filter_map(|sweep| Some(sweep.design.charts.first()?.figure.clone())).collect()
 }
 
 /// Returns the protocols of a sweep that have a value of a figure. `None` stands for its only protocol.
@@ -197,11 +223,31 @@ fn for_each_turn(results: &Results) -> Vec<ChartSpec> {
 /// Returns what a sweep is mainly about: the first figure that it names, else its protocol's own, else the
 /// availability. If it compares protocols, the figure is one that most of them have.
 pub(in crate::report::sweep) fn headlines(results: &Results) -> Vec<String> {
+    let design = &results.header.design;
+    let combined = (0..design.vary.len()).filter(|&axis| !design.is_in_turn(&design.vary[axis]));
+    headlines_along(results, &Vec::from_iter(combined))
+}
+
+/// Returns whether these axes are about the crashes of commit protocols: they vary them, or have them and compare only
+/// the protocols.
+fn is_about_blocking(design: &Design, axes: &[usize]) -> bool {
+    let axes = || axes.iter().map(|&axis| &design.vary[axis]);
+    let is_of_crashes = |axis: &Axis| axis.paths().any(|path| is_part_of(path_of(path), "faults.crash"));
+    let varied = || axes().filter(|axis| axis.points.len() > 1 && axis.name != "protocol");
+    let has_crashes = if varied().next().is_some() { varied().any(is_of_crashes) } else { axes().any(is_of_crashes) };
+    has_crashes && design.protocols().iter().all(|protocol| is_commit(protocol))
+}
+
+/// As [`headlines`], for the charts over these axes.
+fn headlines_along(results: &Results, axes: &[usize]) -> Vec<String> {
     let (design, known) = (&results.header.design, results.figures());
     if let Some(name) = design.charts.first().map(|chart| &chart.figure).or(design.metrics.first()) {
         let first = known.into_iter().filter(|figure| is_named(figure, name)).min_by_key(|it| rank(it));
         let second = first.as_deref().and_then(|first| complement(results, first));
         return first.into_iter().chain(second).collect();
+    }
+    if is_about_blocking(design, axes) {
+        return BLOCKING.map(str::to_owned).to_vec();
     }
     let own = DEFAULT_FIGURES.iter().filter(|(figure, rank)| *rank == 1 && results.metric(figure).is_some());
     // A protocol can have several, of which its settings measure only some.
@@ -209,7 +255,11 @@ pub(in crate::report::sweep) fn headlines(results: &Results) -> Vec<String> {
     let mut own: Vec<&str> = own.map(|&(figure, _)| figure).filter(is_telling).take(2).collect();
     let available = protocols_of(results, AVAILABILITY).len();
     own.retain(|figure| available <= 1 || protocols_of(results, figure).len() >= available);
-    own.extend(Some(AVAILABILITY).filter(|_| own.is_empty() && available > 0));
+    // That nothing was lost says nothing about the axes.
+    let is_unharmed = |figure: &&str| HARMS.iter().any(|(harm, _)| harm == figure) && !occurs(results, None, figure);
+    if available > 0 && own.iter().all(is_unharmed) {
+        own.push(AVAILABILITY);
+    }
     own.into_iter().map(str::to_owned).collect()
 }
 

@@ -1,0 +1,110 @@
+//! The conditions that all cells of a sweep share: what `--set` has changed, and the faults that no axis varies.
+
+use serde_json::Value;
+
+use super::application::short_name;
+use crate::settings::{PlainFault, REPAIR, REPAIR_PATH, fault_kind, path_of, random_faults, text_of};
+use crate::sweep::axis::Axis;
+use crate::sweep::design::{Design, is_part_of};
+use seedstorm_kernel::scenario::setting::get;
+
+/// How many characters of a value are shown.
+const VALUE_MAX: usize = 100;
+
+/// Returns the shared settings with their values: those of the command, and then those of the scenario's faults.
+pub(super) fn settings(design: &Design) -> Vec<(&str, String)> {
+    let mut all: Vec<(&str, String)> = Vec::new();
+    for axis in &design.vary {
+        if let [only] = axis.points.as_slice() {
+            all.push((&axis.name, only.label.clone()));
+        }
+    }
+    for scenario in scenarios(design) {
+        let rates = PlainFault::ALL.map(|fault| (fault.name(), get(scenario, &format!("faults.{}", fault.name()))));
+        let repair = (REPAIR, get(scenario, REPAIR_PATH).or(get(scenario, "faults.repair")));
+        for (name, value) in rates.into_iter().chain([repair, ("bug", scenario.get("bug"))]) {
+            // Objects are random faults, and a variable has no value of its own.
+            let value = value.filter(|it| it.is_number() || it.as_str().is_some_and(|text| !text.starts_with('$')));
+            if let Some(setting) = value.map(|value| (name, text_of(value)))
+                && !is_changed(design, path_of(name))
+                && !all.contains(&setting)
+            {
+                all.push(setting);
+            }
+        }
+    }
+    all.into_iter().map(|(name, value)| (name, short_name(&value, VALUE_MAX))).collect()
+}
+
+/// Returns the conditions for the caption of a chart. Each sentence begins with a space.
+pub(super) fn sentences(design: &Design) -> String {
+    let (settings, mut text) = (settings(design), String::new());
+    if !settings.is_empty() {
+        let with_unit = |(name, value): &(&str, String)| {
+            let is_rate = design.plain_fault(name).is_some_and(|fault| fault.duration_path().is_some());
+            format!("{name}={value}{}", if is_rate { " per minute" } else { "" })
+        };
+        let list = settings.iter().map(with_unit).collect::<Vec<String>>().join(", ");
+        text += &format!(" With {}.", short_name(&list, usize::MAX));
+    }
+    if design.crashes_grow_with_nodes {
+        text += " Each node has the same crash rate in clusters of all sizes.";
+    }
+    let mut kinds: Vec<&str> = scenarios(design).flat_map(other_faults).collect();
+    kinds.retain(|&kind| !is_changed(design, &format!("faults.{kind}")) && !has_rate_on_axis(design, kind));
+    kinds.sort_unstable();
+    kinds.dedup();
+    if !kinds.is_empty() {
+        text += &format!(" Faults of the scenario: {}.", kinds.join(", ").replace('_', " "));
+    }
+    text
+}
+
+fn scenarios(design: &Design) -> impl Iterator<Item = &Value> {
+    [&design.scenario].into_iter().chain(design.scenarios.values())
+}
+
+/// The kinds of random faults of a scenario that no plain name describes.
+fn other_faults(scenario: &Value) -> Vec<&'static str> {
+    let is_plain = |kind: &str| {
+        let named = PlainFault::ALL.into_iter().filter(|fault| fault.kind() == kind);
+        named.map(|fault| &scenario["faults"][fault.name()]).any(|value| value.is_number() || value.is_string())
+    };
+    random_faults(scenario).into_iter().filter(|kind| !is_plain(kind)).collect()
+}
+
+/// Whether an axis says how often the faults of a kind come, or how large they are.
+fn has_rate_on_axis(design: &Design, kind: &str) -> bool {
+    let is_rate = |name: &str| match PlainFault::named(name) {
+        Some(fault) => fault.kind() == kind,
+        None => fault_kind(name) == Some(kind) && name.ends_with(".every"),
+    };
+    design.vary.iter().flat_map(Axis::paths).any(is_rate)
+}
+
+/// Whether an axis changes a setting, or a section that has it.
+fn is_changed(design: &Design, setting: &str) -> bool {
+    design.vary.iter().flat_map(Axis::paths).any(|path| is_part_of(setting, path_of(path)))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn caption(faults: &Value, axes: &[&str]) -> String {
+        let vary = axes.iter().map(|axis| Axis::parse(axis).unwrap()).collect();
+        sentences(&Design { vary, ..Design::from_scenario(&json!({ "faults": faults })) })
+    }
+
+    #[test]
+    fn a_caption_has_the_faults_that_no_axis_shows() {
+        let added = json!({ "crashes": 10, "crash": { "down": "3s" } });
+        let with_all = " With loss=10%, crashes=10 per minute, repair=3s.";
+        assert_eq!(caption(&added, &["loss=10%", "timeout=1s,2s"]), with_all);
+        assert_eq!(caption(&added, &["crashes=0,5", "repair=1s,2s"]), "");
+        let own = json!({ "disk_full": { "every": "1s" }, "partition": { "every": "1s" } });
+        assert_eq!(caption(&own, &["partitions=0,5"]), " Faults of the scenario: disk full.");
+    }
+}

@@ -1,0 +1,114 @@
+//! What the reader must know to draw the right conclusion from the figures of a sweep. All formats have these notes.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use super::charts::figure_words;
+use super::meaning::{LIVENESS_CHECK, has_liveness_check};
+use super::page::listed;
+use super::{flat_curves, promises};
+use crate::sweep::axis::Axis;
+use crate::sweep::calm::is_commit;
+use crate::sweep::cell::Cell;
+use crate::sweep::design::Design;
+use crate::sweep::results::Results;
+use crate::sweep::sample::{RECOVERY, metric_of};
+
+/// The figures that count what a protocol gets wrong if its settings weaken a guarantee, each with what that takes.
+pub(super) const HARMS: [(&str, &str); 3] = [
+    (
+        "lost_writes",
+        "they need a node that acknowledges a write, and then fails or is cut off before the write is copied and synced",
+    ),
+    ("stale_reads", "they need a read that comes before the last write has reached the replicas that it asks"),
+    ("lost_updates", "they need a worker that stalls until its lock has expired"),
+];
+
+/// Returns the notes about results whose tables and charts show these figures.
+pub(super) fn notes(results: &Results, shown: &[String]) -> Vec<String> {
+    let mut notes = flat_curves::notes(results);
+    notes.extend(scarce_figures(results, shown));
+    notes.extend(limits_of_the_scenario(&results.header.design));
+    notes.extend(what_recovery_measures(results));
+    notes.extend(promises::sentences(results));
+    notes.extend(unseen_harms(results));
+    notes
+}
+
+/// Names the figures that rest on a handful of runs in some cell.
+fn scarce_figures(results: &Results, shown: &[String]) -> Option<String> {
+    let is_scarce =
+        |name: &str| results.cells.iter().any(|cell| cell.figure(name).is_some_and(|it| cell.is_scarce(&it)));
+    let names: BTreeSet<String> =
+        shown.iter().filter(|name| is_scarce(name)).map(|name| figure_words(metric_of(name))).collect();
+    if names.is_empty() {
+        return None;
+    }
+    let names = listed(&Vec::from_iter(names.iter().map(String::as_str)));
+    Some(format!(
+        "in some cells, only a few runs have measured {names}; do not rely on these values without more seeds"
+    ))
+}
+
+/// Says where a scenario differs from what its protocol's name suggests, as far as that bears on the axes.
+fn limits_of_the_scenario(design: &Design) -> Vec<String> {
+    let (protocols, mut notes) = (design.protocols(), Vec::new());
+    let last = design.cells().and_then(|cells| design.scenario(cells.checked_sub(1)?).ok());
+    let last = last.as_ref().map_or(&Value::Null, |document| document.value());
+    let changes = |path: &str| design.vary.iter().flat_map(Axis::paths).any(|changed| changed == path);
+    if protocols.contains("paxos") {
+        notes
+            .push("paxos decides only once, and then repeats that value; multi_paxos keeps a log, as raft does".into());
+    }
+    if protocols.contains("rumor") && last["params"].get("anti_entropy").is_none() && !changes("params.anti_entropy") {
+        notes.push(
+            "anti-entropy brings the update to the nodes that the rumor misses, which also decides the last delay; \
+             --set params.anti_entropy=null leaves only the rumor"
+                .into(),
+        );
+    }
+    if protocols.iter().any(|it| is_commit(it)) && design.varies_nodes() && last["workload"]["payees"].is_null() {
+        notes.push(
+            "a transfer involves at most three participants, however many there are; --set workload.payees=20 lets it \
+             involve more"
+                .into(),
+        );
+    }
+    if design.larger_clusters_crash_less() {
+        notes.push(
+            "clusters of all sizes have the same number of crashes, so the nodes of a larger one crash less often"
+                .into(),
+        );
+    }
+    notes
+}
+
+/// Names the metric that people mean by `recovery`.
+fn what_recovery_measures(results: &Results) -> Option<String> {
+    let design = &results.header.design;
+    if !design.names_metric(RECOVERY) || !has_liveness_check(design) {
+        return None;
+    }
+    let meant = match design.scenario["protocol"].as_str()? {
+        "raft" | "multi_paxos" | "primary_backup" | "coordination" => "failover_time",
+        "two_phase" | "three_phase" => "blocked_time",
+        "heartbeat" => "detection_time",
+        _ => "outage",
+    };
+    Some(format!("recovery is {LIVENESS_CHECK}; to measure the swept faults, add --metric {meant} --force"))
+}
+
+/// Says that a weakened guarantee is not safe only because no run shows its harm.
+fn unseen_harms(results: &Results) -> Vec<String> {
+    let weakened: Vec<&Cell> = results.cells.iter().filter(|cell| !cell.gives_up.is_empty()).collect();
+    let mut notes = Vec::new();
+    for (name, cause) in HARMS {
+        let values: Vec<f64> = weakened.iter().filter_map(|cell| Some(cell.figure(name)?.value)).collect();
+        if !values.is_empty() && values.iter().all(|&value| value == 0.0) {
+            let harm = figure_words(name);
+            notes.push(format!("these runs have no {harm}, but the settings do not rule them out: {cause}"));
+        }
+    }
+    notes
+}
