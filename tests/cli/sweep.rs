@@ -5,6 +5,7 @@ mod closed_forms;
 mod corrected;
 mod faults;
 mod input;
+mod lessons;
 mod meaning;
 mod names;
 mod page;

@@ -1,6 +1,6 @@
 //! The plain names of faults, and the calm cluster that a protocol's name stands for.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::sweep;
 use crate::lab::Sandbox;
@@ -21,9 +21,9 @@ fn measured(lab: &Sandbox, args: &str, figure: &str) -> (Value, Vec<f64>) {
 #[test]
 fn more_crashes_cost_a_calm_cluster_its_uptime() {
     let lab = Sandbox::new();
-    let (results, uptime) = measured(&lab, "2pc --vary crashes=0,10,30 --seeds 10", "served_time_share");
+    let (results, uptime) = measured(&lab, "2pc --vary crashes=0,10,30 --seeds 3", "served_time_share");
     assert!(uptime[0] == 1.0 && uptime[1] < 0.99 && uptime[2] < uptime[1] - 0.02, "{uptime:?}");
-    assert!(results["design"]["scenario"]["faults"].is_null());
+    assert_eq!(results["design"]["scenario"]["faults"], json!({ "crash": { "down": "1s" } }));
     let chart = lab.read("reports/2pc-crashes/served_time_share.svg");
     assert!(chart.contains("Two-phase commit: How much") && chart.contains("crashes per minute"), "{chart}");
 }

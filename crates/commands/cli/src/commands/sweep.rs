@@ -73,7 +73,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "SEED", default_value_t = 0)]
     from: u64,
     /// Stop running a cell once the confidence interval of this metric is narrow enough, such as availability=1%,
-    /// latency.p99=5% or recovery.p50=10ms; checked after 50, 100, 200, 400, … seeds
+    /// latency.p99=5% or failover_time.p50=10ms; checked after 50, 100, 200, 400, … seeds
     #[arg(long, alias = "until", value_name = "METRIC=WIDTH")]
     precision: Option<PrecisionTarget>,
     /// Draw these metrics, such as availability,latency.p99, and measure no others; can be repeated (see `guide

@@ -133,7 +133,7 @@ impl KnownMetrics {
         let known: BTreeSet<&str> = self.metrics.iter().map(|(known, _)| known.name.as_str()).collect();
         let what = format!("no protocol of this sweep measures {name:?}");
         if name == "throughput" && known.contains("availability") {
-            let how = "to find the highest load that they are served at, use --vary workload.ops=100..6400*4";
+            let how = "to find the highest load that they are served at, use --vary workload.ops=100,400,1600,6400";
             return Err(format!(
                 "{what}, because clients send at a fixed rate; {how} --metric availability,latency.p99"
             ));

@@ -38,9 +38,9 @@ pub(crate) fn related_to(design: &Design) -> Vec<PreparedSweep> {
         }
         let own = design.topics();
         let common_settings = topics.iter().filter(|topic| own.iter().any(|it| it.overlaps(topic))).count();
-        related.push((own.len(), PreparedSweep { name, design, common_settings }));
+        related.push(((design.vary.len(), own.len()), PreparedSweep { name, design, common_settings }));
     }
-    related.sort_by_key(|(settings, sweep)| (Reverse(sweep.common_settings), *settings));
+    related.sort_by_key(|(breadth, sweep)| (Reverse(sweep.common_settings), *breadth));
     related.into_iter().map(|(_, sweep)| sweep).collect()
 }
 

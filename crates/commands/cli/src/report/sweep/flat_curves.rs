@@ -2,16 +2,19 @@
 
 use std::collections::BTreeMap;
 
+use serde_json::Value;
+
 use super::application::occurs;
 use super::charts::{figure_words, has_no_band, headlines, misleading_uptime};
 use super::meaning::has_liveness_check;
-use super::notes::HARMS;
+use super::notes::is_absent_harm;
 use super::page::listed;
 use crate::settings::{self, PlainFault, SHORT_NAMES, fault_kind, random_faults};
-use crate::sweep::axis::{Axis, Unit};
+use crate::sweep::axis::Axis;
 use crate::sweep::cell::{Cell, Figure};
 use crate::sweep::results::Results;
-use crate::sweep::sample::{RECOVERY, metric_of};
+use crate::sweep::sample::{self, RECOVERY, metric_of};
+use crate::sweep::unit_of;
 
 /// How a figure changes along an axis.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -40,6 +43,11 @@ impl Curve {
             lines.entry(others).or_default().extend(drawn);
         }
         lines.values().map(|line| Self::of_line(line)).max().unwrap_or(Self::Absent)
+    }
+
+    /// Returns how much any of these axes moves a figure.
+    pub(super) fn along(results: &Results, figure: &str, axes: &[usize]) -> Self {
+        axes.iter().map(|&axis| Self::of(results, figure, axis)).max().unwrap_or(Self::Absent)
     }
 
     fn of_line(line: &[Figure]) -> Self {
@@ -73,34 +81,54 @@ pub(super) fn notes(results: &Results) -> Vec<String> {
             let why = "it matters only with other faults or settings, which `list protocols` describes";
             notes.push(format!("{} changes none of the metrics in these runs: {why}", axis.name));
         } else {
-            axes.push((n, axis));
+            axes.push(n);
         }
     }
     // Transactions that do not commit abort, and other notes explain the rest.
     let is_explained = |figure: &str| {
-        let is_absent_harm = HARMS.iter().any(|(harm, _)| *harm == figure) && !occurs(results, None, figure);
-        is_absent_harm || figure == "aborted" || metric_of(figure) == RECOVERY && has_liveness_check(design)
+        figure == "aborted"
+            || is_absent_harm(results, figure)
+            || metric_of(figure) == RECOVERY && has_liveness_check(design)
     };
     for figure in headlines(results).into_iter().filter(|figure| !is_explained(figure)) {
-        let mut by_reason: Vec<(bool, String, Vec<&str>)> = Vec::new();
-        for (n, axis) in axes.iter().copied() {
-            let curve = Curve::of(results, &figure, n);
-            let Some(reason) = reason(results, (&figure, curve), n) else { continue };
-            let is_absent = curve == Curve::Absent;
-            match by_reason.iter_mut().find(|known| (known.0, &known.1) == (is_absent, &reason)) {
-                Some((.., names)) => names.push(&axis.name),
-                None => by_reason.push((is_absent, reason, vec![&axis.name])),
-            }
-        }
-        notes.extend(by_reason.into_iter().map(|(is_absent, reason, names)| {
-            let curve = format!("curve of {} over {}", figure_words(metric_of(&figure)), listed(&names));
-            match is_absent {
-                true => format!("there is no {curve}: {reason}"),
-                false => format!("the {curve} is flat within its intervals: {reason}"),
-            }
-        }));
+        notes.extend(notes_about(results, &figure, &axes));
     }
     notes
+}
+
+/// Why a curve does not move.
+#[derive(PartialEq)]
+enum Reason {
+    /// It has no two points, for this reason.
+    Absent(String),
+    /// It is probably flat, for this reason.
+    Flat(String),
+    /// Its values differ, and nothing speaks against an effect but their intervals.
+    Noise,
+}
+
+/// Returns a sentence for each reason why some of these axes do not move a figure.
+fn notes_about(results: &Results, figure: &str, axes: &[usize]) -> Vec<String> {
+    let mut by_reason: Vec<(Reason, Vec<&str>)> = Vec::new();
+    for &axis in axes {
+        let Some(reason) = reason(results, figure, axis) else { continue };
+        let name = &results.header.design.vary[axis].name;
+        match by_reason.iter_mut().find(|(known, _)| *known == reason) {
+            Some((_, names)) => names.push(name),
+            None => by_reason.push((reason, vec![name])),
+        }
+    }
+    let sentence = |(reason, names): (Reason, Vec<&str>)| {
+        let curve = format!("curve of {} over {}", figure_words(metric_of(figure)), listed(&names));
+        match reason {
+            Reason::Absent(why) => format!("there is no {curve}: {why}"),
+            Reason::Flat(why) => format!("the {curve} is flat within its intervals: {why}"),
+            Reason::Noise => {
+                format!("the intervals on the {curve} overlap, so its differences may be noise; more seeds narrow them")
+            }
+        }
+    };
+    by_reason.into_iter().map(sentence).collect()
 }
 
 /// Whether all metrics were measured, and each is the same at all points of an axis that is no fault.
@@ -120,59 +148,84 @@ fn varied_kind(axis: &Axis) -> Option<&str> {
     axis.paths().find_map(|path| if settings::path_of(path) == "network.loss" { Some("loss") } else { of_path(path) })
 }
 
+const CRASHES: [&str; 5] = ["crash", "kill", "power", "wipe", "damage"];
+
+fn has_loss(scenario: &Value) -> bool {
+    scenario["network"]["loss"].as_str().and_then(Axis::position_of).is_some_and(|loss| loss > 0.0)
+}
+
 /// The likely reason for a curve that does not move.
-fn reason(results: &Results, (figure, curve): (&str, Curve), axis: usize) -> Option<String> {
-    const CRASHES: [&str; 5] = ["crash", "kill", "power", "wipe", "damage"];
-    let design = &results.header.design;
+fn reason(results: &Results, figure: &str, axis: usize) -> Option<Reason> {
+    let (design, curve) = (&results.header.design, Curve::of(results, figure, axis));
+    if curve == Curve::Moving {
+        return None;
+    }
     // The cell with the most faults, if the axes grow.
     let place = |(n, it): (usize, &Axis)| if n == axis || !design.is_in_turn(it) { it.points.len() - 1 } else { 0 };
     let last = design.cell_at(&design.vary.iter().enumerate().map(place).collect::<Vec<usize>>())?;
-    let document = design.scenario(last).ok().filter(|_| curve != Curve::Moving)?;
-    let (scenario, varied) = (document.value(), varied_kind(&design.vary[axis]));
-    let (mut kinds, has_timeline) = (random_faults(scenario), scenario["faults"]["timeline"].is_array());
-    let has_crashes = has_timeline || kinds.iter().any(|kind| CRASHES.contains(kind));
-    let has_loss = scenario["network"]["loss"].as_str().and_then(Axis::position_of).is_some_and(|loss| loss > 0.0);
+    let document = design.scenario(last).ok()?;
+    let (scenario, axis) = (document.value(), &design.vary[axis]);
+    let mut kinds = random_faults(scenario);
+    let has_faults = !kinds.is_empty() || scenario["faults"]["timeline"].is_array() || has_loss(scenario);
     kinds.retain(|&kind| design.vary.iter().all(|axis| varied_kind(axis) != Some(kind)));
-    let is_of_crashes = varied.is_some_and(|kind| CRASHES.contains(&kind));
-    let is_of_rate = design.vary[axis].paths().any(|path| settings::path_of(path) == PlainFault::Crashes.path());
-    let is_faultless = varied.is_none() && random_faults(scenario).is_empty() && !has_timeline && !has_loss;
-    Some(match metric_of(figure) {
-        "detection_time" if !has_crashes => "no node crashes, so there is nothing to detect".to_owned(),
-        "blocked" | "blocked_per_transaction" | "blocked_time" | "blocked_until_restart" if !has_crashes => {
-            "it counts crashes of the coordinator, and no node crashes".to_owned()
+    // Durations can depend on a setting without any fault.
+    let needs_faults = curve != Curve::Flat || unit_of(&results.metrics, figure) != sample::Unit::Seconds;
+    let why = match reason_of_the_metric(results, (figure, curve), axis, scenario) {
+        Some(why) => why.to_owned(),
+        None if varied_kind(axis).is_none() && !has_faults && needs_faults => {
+            "these runs have no faults; add some, such as --set crashes=10 --force".to_owned()
         }
-        "blocked_time" if is_of_rate && curve != Curve::Absent => {
-            "it depends on how long the coordinator is down, and not on how often it crashes".to_owned()
-        }
-        "blocked_until_restart" if !occurs(results, None, figure) && design.protocols().iter().eq(["three_phase"]) => {
-            "the participants of three-phase commit decide without their coordinator".to_owned()
-        }
-        "blocked_until_restart" if is_of_crashes && !is_of_rate => {
-            "it depends on how often the coordinator crashes, and not on how long it is down".to_owned()
-        }
-        "residue" if !occurs(results, None, figure) => "the update reaches all nodes in every run".to_owned(),
-        "detection_time" if is_of_crashes && curve != Curve::Absent => {
-            "it depends on the detector's timeouts, and not on how often nodes crash".to_owned()
-        }
-        "mistakes"
-            if !has_loss && random_faults(scenario).iter().all(|kind| CRASHES.contains(kind)) && !is_of_crashes =>
-        {
-            "no heartbeat is lost or late; add a fault, such as --set loss=20%".to_owned()
-        }
-        "mistakes" if is_of_crashes => "it counts wrong suspicions, and a crashed node is suspected rightly".to_owned(),
-        "decision_time" if is_of_crashes || varied == Some("partition") => {
-            "the one decision of a run needs only a majority, and is over before most faults begin".to_owned()
-        }
-        _ if is_faultless => "these runs have no faults; add some, such as --set crashes=10".to_owned(),
-        _ if design.too_rare(&design.vary[axis]).is_some() => "the faults may be too rare for such runs".to_owned(),
+        None if design.too_rare(axis).is_some() => "the faults may be too rare for such runs".to_owned(),
         // A timeout has an effect only if something fails.
-        _ if !kinds.is_empty() && !SHORT_NAMES.contains(&design.vary[axis].name.as_str()) => {
+        None if !kinds.is_empty() && !SHORT_NAMES.contains(&axis.name.as_str()) => {
             format!("the scenario's other faults ({}) may hide the effect", kinds.join(", "))
         }
-        _ if curve == Curve::Absent => "too few runs have measured it; try longer runs or more faults".to_owned(),
-        _ if design.vary[axis].unit == Unit::Names => "any effect is smaller than the noise of these runs".to_owned(),
-        _ if curve == Curve::Constant => "these values make no difference to it; try a wider range".to_owned(),
-        _ => "any effect is smaller than the noise; try a wider range or more --seeds".to_owned(),
+        None if curve == Curve::Absent => "too few runs have measured it; try more seeds or more faults".to_owned(),
+        None if curve == Curve::Constant => "these values make no difference to it in these runs".to_owned(),
+        None => return Some(Reason::Noise),
+    };
+    Some(if curve == Curve::Absent { Reason::Absent(why) } else { Reason::Flat(why) })
+}
+
+/// The reason that follows from what a figure measures, if there is one. `scenario` has the most faults of the axis.
+fn reason_of_the_metric(
+    results: &Results,
+    (figure, curve): (&str, Curve),
+    axis: &Axis,
+    scenario: &Value,
+) -> Option<&'static str> {
+    let (kinds, varied) = (random_faults(scenario), varied_kind(axis));
+    let has_crashes = scenario["faults"]["timeline"].is_array() || kinds.iter().any(|kind| CRASHES.contains(kind));
+    let is_of_crashes = varied.is_some_and(|kind| CRASHES.contains(&kind));
+    let is_of_rate = axis.paths().any(|path| settings::path_of(path) == PlainFault::Crashes.path());
+    let is_three_phase = results.header.design.protocols().iter().eq(["three_phase"]);
+    Some(match metric_of(figure) {
+        "detection_time" if !has_crashes => "no node crashes, so there is nothing to detect",
+        "detection_time" if curve == Curve::Absent => {
+            "too few crashes were detected; a node that is back before the timeout is never suspected"
+        }
+        "detection_time" if is_of_crashes => "it depends on the detector's timeouts, and not on the crashes",
+        "blocked" | "blocked_per_transaction" | "blocked_time" | "blocked_until_restart" if !has_crashes => {
+            "it counts crashes of the coordinator, and no node crashes"
+        }
+        "blocked_time" | "blocked_until_restart" if is_three_phase && is_of_crashes && curve != Curve::Absent => {
+            "after a few timeouts, the participants of three-phase commit decide without their coordinator"
+        }
+        "blocked_time" if is_of_rate && curve != Curve::Absent => {
+            "it is the length of one wait, which does not depend on how often the coordinator crashes"
+        }
+        "blocked_until_restart" if is_of_crashes && !is_of_rate => {
+            "it depends on how often the coordinator crashes, and not on how long it is down"
+        }
+        "mistakes" if is_of_crashes => "it counts wrong suspicions, and a crashed node is suspected rightly",
+        "mistakes" if !has_loss(scenario) && kinds.iter().all(|kind| CRASHES.contains(kind)) => {
+            "no heartbeat is lost or late; add a fault, such as --set loss=20% --force"
+        }
+        "decision_time" if is_of_crashes || varied == Some("partition") => {
+            "the one decision of a run needs only a majority, and is over before most faults begin"
+        }
+        "residue" if !occurs(results, None, figure) => "the update reaches all nodes in every run",
+        _ => return None,
     })
 }
 

@@ -4,19 +4,21 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
+use super::application::occurs;
 use super::charts::figure_words;
-use super::meaning::{LIVENESS_CHECK, has_liveness_check};
+use super::meaning::{LIVENESS_CHECK, has_liveness_check, meaning};
 use super::page::listed;
 use super::{flat_curves, promises};
+use crate::settings::path_of;
 use crate::sweep::axis::Axis;
 use crate::sweep::calm::is_commit;
 use crate::sweep::cell::Cell;
-use crate::sweep::design::Design;
+use crate::sweep::design::{Design, is_part_of};
 use crate::sweep::results::Results;
 use crate::sweep::sample::{RECOVERY, metric_of};
 
 /// The figures that count what a protocol gets wrong if its settings weaken a guarantee, each with what that takes.
-pub(super) const HARMS: [(&str, &str); 3] = [
+const HARMS: [(&str, &str); 3] = [
     (
         "lost_writes",
         "they need a node that acknowledges a write, and then fails or is cut off before the write is copied and synced",
@@ -24,6 +26,11 @@ pub(super) const HARMS: [(&str, &str); 3] = [
     ("stale_reads", "they need a read that comes before the last write has reached the replicas that it asks"),
     ("lost_updates", "they need a worker that stalls until its lock has expired"),
 ];
+
+/// Returns whether a figure counts such a harm, and is zero in all cells.
+pub(super) fn is_absent_harm(results: &Results, figure: &str) -> bool {
+    HARMS.iter().any(|(harm, _)| *harm == figure) && !occurs(results, None, figure)
+}
 
 /// Returns the notes about results whose tables and charts show these figures.
 pub(super) fn notes(results: &Results, shown: &[String]) -> Vec<String> {
@@ -33,6 +40,8 @@ pub(super) fn notes(results: &Results, shown: &[String]) -> Vec<String> {
     notes.extend(what_recovery_measures(results));
     notes.extend(promises::sentences(results));
     notes.extend(unseen_harms(results));
+    notes.extend(unseen_disagreement(results));
+    notes.extend(results.without_value().into_iter().map(|name| why_no_value(results, name)));
     notes
 }
 
@@ -64,14 +73,14 @@ fn limits_of_the_scenario(design: &Design) -> Vec<String> {
     if protocols.contains("rumor") && last["params"].get("anti_entropy").is_none() && !changes("params.anti_entropy") {
         notes.push(
             "anti-entropy brings the update to the nodes that the rumor misses, which also decides the last delay; \
-             --set params.anti_entropy=null leaves only the rumor"
+             --set params.anti_entropy=null --force leaves only the rumor"
                 .into(),
         );
     }
     if protocols.iter().any(|it| is_commit(it)) && design.varies_nodes() && last["workload"]["payees"].is_null() {
         notes.push(
-            "a transfer involves at most three participants, however many there are; --set workload.payees=20 lets it \
-             involve more"
+            "a transfer involves at most three participants, however many there are; --set workload.payees=20 --set \
+             workload.amount=1 --force lets it involve more"
                 .into(),
         );
     }
@@ -96,7 +105,7 @@ fn what_recovery_measures(results: &Results) -> Option<String> {
         "heartbeat" => "detection_time",
         _ => "outage",
     };
-    Some(format!("recovery is {LIVENESS_CHECK}; to measure the swept faults, add --metric {meant} --force"))
+    Some(format!("recovery is {LIVENESS_CHECK}; to measure the swept faults, add --metric {meant}.p50 --force"))
 }
 
 /// Says that a weakened guarantee is not safe only because no run shows its harm.
@@ -111,4 +120,24 @@ fn unseen_harms(results: &Results) -> Vec<String> {
         }
     }
     notes
+}
+
+/// The same for three-phase commit, whose assumptions do not hold on an unreliable network.
+fn unseen_disagreement(results: &Results) -> Option<String> {
+    let design = &results.header.design;
+    let is_of_network = |path: &str| path_of(path) == "network.loss" || is_part_of(path_of(path), "faults.partition");
+    let is_at_risk =
+        design.protocols().contains("three_phase") && design.vary.iter().flat_map(Axis::paths).any(is_of_network);
+    let note = "no run has violated agreement, but three-phase commit does not guarantee it under partitions or \
+        message loss; more seeds may show that";
+    (is_at_risk && results.cells.iter().all(|cell| cell.broke.is_empty())).then(|| note.to_owned())
+}
+
+fn why_no_value(results: &Results, name: &str) -> String {
+    let meaning = results.metric(name).map(|metric| format!(" ({})", meaning(&metric, &results.header.design)));
+    format!(
+        "{name} was requested, but has no value in any cell: no run measured it; check that what it measures happens{}, \
+         and that runs are long enough for it",
+        meaning.unwrap_or_default()
+    )
 }

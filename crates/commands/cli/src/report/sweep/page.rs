@@ -85,9 +85,6 @@ impl Page<'_> {
         for sentence in [header.design.fault_notes(), notes(self.results, &shown)].concat() {
             writeln!(page, "<p class=\"dim\">{}.</p>", Escaped(sentence))?;
         }
-        for name in self.results.without_value() {
-            writeln!(page, "<p class=\"dim\">{} was requested, but has no value in any cell.</p>", Escaped(name))?;
-        }
         for Suggestion { about, arguments } in suggestions(self.results, &shown) {
             let [about, arguments] = [about, arguments].map(Escaped);
             writeln!(page, "<p class=\"dim\">See also <code>seedstorm {arguments}</code>: {about}</p>")?;

@@ -59,10 +59,6 @@ pub(crate) fn text_for(
         out.row_in(TextStyle::Warning, "violations", &format!("in {}", plural(broken, "run")));
         add_failing_seeds(&mut out, results, folder, command);
     }
-    for name in results.without_value() {
-        let note = format!("{name} was requested, but has no value in any cell: no run measured it; {WHY_NO_VALUE}");
-        out.row_in(TextStyle::Warning, "note", &note);
-    }
     for drawn in charts.iter().map(|chart| &chart.drawn).filter(|drawn| drawn.has_prediction()) {
         let style = if drawn.mismatches.len() * 10 > drawn.compared { TextStyle::Warning } else { TextStyle::Plain };
         out.row_in(style, "theory", &agreement_text(drawn));
@@ -106,8 +102,6 @@ fn is_constant(results: &Results, figure: &str) -> bool {
         matches!(&results.cells[..], [first, _, ..] if results.cells.iter().all(|it| value(it) == value(first)));
     is_alike && !is_violation(figure)
 }
-
-const WHY_NO_VALUE: &str = "check that what it measures happens, and that runs are long enough for it";
 
 /// Names a failing seed for each cell that has one, and the command that runs the first of them.
 fn add_failing_seeds(out: &mut TextReport, results: &Results, folder: &str, command: fn(&str) -> String) {

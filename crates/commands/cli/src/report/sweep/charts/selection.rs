@@ -6,9 +6,8 @@ use std::iter;
 
 use super::{application_selection, longest_axis};
 use crate::report::chart::Body;
-use crate::report::sweep::application::occurs;
 use crate::report::sweep::flat_curves::Curve;
-use crate::report::sweep::notes::HARMS;
+use crate::report::sweep::notes::is_absent_harm;
 use crate::report::sweep::page::RenderedChart;
 use crate::settings::path_of;
 use crate::sweep::axis::{Axis, Unit};
@@ -36,7 +35,7 @@ const UPTIME_EXCESS_MAX: f64 = 0.1;
 
 /// The figures that may be drawn by default, each with its rank on the page. What a protocol is there for comes first,
 /// then what clients see, then causes and costs.
-const DEFAULT_FIGURES: [(&str, u8); 29] = [
+const DEFAULT_FIGURES: [(&str, u8); 28] = [
     ("committed", 1),
     ("aborted", 1),
     (AVAILABILITY, 2),
@@ -65,7 +64,6 @@ const DEFAULT_FIGURES: [(&str, u8); 29] = [
     ("residue", 1),
     ("rumors_per_node", 1),
     ("last_delay.p50", 1),
-    ("idle_traffic", 6),
 ];
 
 /// What commit protocols lead with if their crashes vary. They commit about the same share of their transactions.
@@ -135,8 +133,10 @@ pub fn chart_specs(results: &Results) -> Vec<ChartSpec> {
 fn most_telling(results: &Results, figures: Vec<String>, axes: &[usize], count: usize) -> Vec<String> {
     let design = &results.header.design;
     let headlines = headlines_along(results, axes);
-    let curve = |figure: &str| axes.iter().map(|&axis| Curve::of(results, figure, axis)).max().unwrap_or(Curve::Absent);
+    let curve = |figure: &str| Curve::along(results, figure, axes);
     let is_reported = |figure: &String| results.metric(figure).is_some_and(|metric| metric.about == REPORTED);
+    let is_unusual = |figure: &&String| !figures.contains(figure) && curve(figure) == Curve::Moving;
+    let unusual: Vec<String> = headlines.iter().filter(is_unusual).cloned().collect();
     let (mut chosen, mut others): (Vec<String>, Vec<String>) =
         figures.into_iter().partition(|figure| rank(figure) == 0 || figure == DOWNTIME || is_reported(figure));
     if axes.len() < design.vary.len() {
@@ -152,17 +152,14 @@ fn most_telling(results: &Results, figures: Vec<String>, axes: &[usize], count: 
     let main = headlines.iter().find(|figure| others.contains(figure));
     // A curve that is flat within its intervals is worth a chart if it is the main one, or if no other moves.
     let is_telling = |figure: &String| curve(figure) == Curve::Moving || main == Some(figure);
-    if others.iter().any(is_telling) {
+    if others.iter().any(is_telling) || !unusual.is_empty() {
         others.retain(is_telling);
     }
+    chosen.extend(unusual);
     others.sort_by_cached_key(|figure| (Reverse(protocols_of(results, figure).len()), rank(figure)));
     if headlines == BLOCKING {
         let place = |figure: &String| BLOCKING.iter().position(|it| it == figure).unwrap_or(BLOCKING.len());
         others.sort_by_key(place);
-    }
-    if count > 1 && headlines.iter().all(|figure| curve(figure) != Curve::Moving) {
-        let missing = figures_of_prepared_sweeps(results).into_iter().find(|it| curve(it) == Curve::Moving);
-        chosen.extend(missing.filter(|figure| !others.contains(figure) && !chosen.contains(figure)));
     }
     // The shares of a commit protocol do not show the requests that never became a transaction.
     let availability = others.iter().skip(count).find(|figure| *figure == AVAILABILITY && count > 1).cloned();
@@ -177,10 +174,13 @@ fn most_telling(results: &Results, figures: Vec<String>, axes: &[usize], count: 
     chosen
 }
 
-/// Returns the first figure of each built-in sweep about the same settings.
-fn figures_of_prepared_sweeps(results: &Results) -> Vec<String> {
+/// Returns the first figure of a built-in sweep about the same settings, if these axes move it, and it would not be
+/// drawn anyway. For example, the points of a ring change only how evenly its keys are spread.
+fn figure_of_prepared_sweep(results: &Results, axes: &[usize]) -> Option<String> {
     let related = related_to(&results.header.design).into_iter().filter(|sweep| sweep.common_settings > 0);
-    related.filter_map(|sweep| Some(sweep.design.charts.first()?.figure.clone())).collect()
+    let mut figures = related.filter_map(|sweep| Some(sweep.design.charts.first()?.figure.clone()));
+    let is_usual = |figure: &str| DEFAULT_FIGURES.iter().any(|(usual, _)| metric_of(usual) == metric_of(figure));
+    figures.find(|figure| !is_usual(figure) && Curve::along(results, figure, axes) == Curve::Moving)
 }
 
 /// Returns the protocols of a sweep that have a value of a figure. `None` stands for its only protocol.
@@ -221,7 +221,8 @@ fn for_each_turn(results: &Results) -> Vec<ChartSpec> {
 }
 
 /// Returns what a sweep is mainly about: the first figure that it names, else its protocol's own, else the
-/// availability. If it compares protocols, the figure is one that most of them have.
+/// availability. If it compares protocols, the figure is one that most of them have. If none of these moves, the
+/// figure of a built-in sweep about the same settings comes first.
 pub(in crate::report::sweep) fn headlines(results: &Results) -> Vec<String> {
     let design = &results.header.design;
     let combined = (0..design.vary.len()).filter(|&axis| !design.is_in_turn(&design.vary[axis]));
@@ -256,11 +257,19 @@ fn headlines_along(results: &Results, axes: &[usize]) -> Vec<String> {
     let available = protocols_of(results, AVAILABILITY).len();
     own.retain(|figure| available <= 1 || protocols_of(results, figure).len() >= available);
     // That nothing was lost says nothing about the axes.
-    let is_unharmed = |figure: &&str| HARMS.iter().any(|(harm, _)| harm == figure) && !occurs(results, None, figure);
-    if available > 0 && own.iter().all(is_unharmed) {
+    if available > 0 && own.iter().all(|figure| is_absent_harm(results, figure)) {
         own.push(AVAILABILITY);
     }
-    own.into_iter().map(str::to_owned).collect()
+    let mut own: Vec<String> = own.into_iter().map(str::to_owned).collect();
+    let curve = |figure: &String| Curve::along(results, figure, axes);
+    if !design.has_turns()
+        && own.iter().all(|figure| curve(figure) != Curve::Moving)
+        && let Some(figure) = figure_of_prepared_sweep(results, axes)
+    {
+        own.retain(|figure| curve(figure) == Curve::Flat);
+        own.insert(0, figure);
+    }
+    own
 }
 
 /// Returns the figure of the file's charts that has a value in all cells in which `first` has none, if there are such
@@ -294,6 +303,8 @@ fn figures_without_chart(results: &Results) -> Vec<String> {
         names.extend((!names.is_empty()).then_some(DOWNTIME));
         names.extend(results.metrics.iter().filter(|metric| metric.about == REPORTED).map(|metric| &*metric.name));
         names.extend(DEFAULT_FIGURES.map(|(name, _)| name));
+        // A failure detector has no operations to divide its messages by.
+        names.extend(results.metric("detection_time").map(|_| "idle_traffic"));
         names.into_iter().map(str::to_owned).filter(|name| known.contains(name)).collect()
     } else {
         design.metrics.iter().flat_map(named).collect()
