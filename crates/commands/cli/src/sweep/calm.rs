@@ -34,8 +34,8 @@ const OPERATIONS: u64 = 100;
 /// The number of transfers in a run of a commit protocol, and of its clients. Each client lengthens the liveness phase.
 const TRANSFERS: u64 = 50;
 
-/// A crash of the coordinator blocks a transfer only in the few milliseconds after its votes. With ten crashes a minute,
-/// that is about one transfer in a thousand, so a run with crashes lasts until it has had this many.
+/// A crash of the coordinator blocks a transfer only in the few milliseconds after its votes. With ten crashes a
+/// minute, that is about one transfer in a thousand, so a run with crashes lasts until it has had this many.
 const TRANSFERS_TO_BLOCK: u64 = 1_000;
 
 /// The same if the faults vary in turn. Most cells then have no crashes, but would take longer too.

@@ -184,7 +184,9 @@ impl Args {
         let is_given = |axis: &&Axis| self.axes().iter().any(|given| given.name == axis.name);
         let has_options = design.vary.iter().filter(is_given).all(|axis| stored.vary.contains(axis));
         let is_built_in = self.file.as_deref().and_then(shipped::scenario).is_some() && !design.about.is_empty();
-        let is_same_sweep = stored.about == design.about && names(stored) == names(design) && has_options;
+        // Its purpose may have been reworded.
+        let is_alike = !stored.about.is_empty() && stored.scenario["protocol"] == design.scenario["protocol"];
+        let is_same_sweep = is_alike && names(stored) == names(design) && has_options;
         let is_same_bug = stored.scenario["bug"] == design.scenario["bug"];
         is_built_in && is_same_sweep && is_same_bug && stored.scenario != design.scenario
     }

@@ -60,8 +60,10 @@ pub(super) fn sentences(design: &Design) -> String {
     text
 }
 
+/// The scenarios whose faults the cells have. The default sweep of an application leaves them out.
 fn scenarios(design: &Design) -> impl Iterator<Item = &Value> {
-    [&design.scenario].into_iter().chain(design.scenarios.values())
+    let own = if design.is_one_at_a_time() { None } else { Some(&design.scenario) };
+    own.into_iter().chain(design.scenarios.values())
 }
 
 /// The kinds of random faults of a scenario that no plain name describes.

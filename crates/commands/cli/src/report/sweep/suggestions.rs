@@ -52,7 +52,9 @@ fn search_for_the_bug(results: &Results) -> Option<Suggestion> {
     let design = &results.header.design;
     let (bug, protocol) = (design.scenario["bug"].as_str()?, design.scenario["protocol"].as_str()?);
     let is_found = results.cells.iter().any(|cell| !cell.broke.is_empty());
-    if is_found || protocol == PROTOCOL || shipped::protocol(Path::new(protocol)).is_none() {
+    // The built-in scenarios do not have the bugs that a file defines for its programs.
+    let is_own = protocol == PROTOCOL || !design.scenario["params"]["bugs"].is_null();
+    if is_found || is_own || shipped::protocol(Path::new(protocol)).is_none() {
         return None;
     }
     let about = format!("no run shows the bug {bug}, which needs rarer faults or another load; a gate searches for it");
