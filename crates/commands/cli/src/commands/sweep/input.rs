@@ -130,9 +130,10 @@ impl Args {
         self.vary.is_empty() && design.vary.len() == self.axes().len()
     }
 
-    /// Earlier versions took the name of a protocol for another scenario, let a swarm scale the varied settings, and
-    /// crashed one node at a time. Their results can be compared or completed only with the runs that they were
-    /// measured with. Returns whether the design has got the stored scenario.
+    /// Earlier versions took the name of a protocol for another scenario, let a swarm scale the varied settings,
+    /// crashed one node at a time, and gave clusters of all sizes the same number of crashes. Their results can be
+    /// compared or completed only with the runs that they were measured with. Returns whether the design has got the
+    /// stored scenario.
     fn keep_stored_runs(&self, design: &mut Design, console: &Console) -> bool {
         let (place, stored) = match &self.baseline {
             Some(file) => (file.clone(), Results::load(file).ok().map(|results| results.header)),
@@ -157,6 +158,10 @@ impl Args {
             design.independent_crashes = false;
             note("crashes keep the schedule of these results: one at a time, and often at a node's next event");
         }
+        if design.crashes_grow_with_nodes && !stored.crashes_grow_with_nodes {
+            design.crashes_grow_with_nodes = false;
+            note("crashes keep the rate of these results, which is the same for clusters of all sizes");
+        }
         let mut scaled = design.scenario.clone();
         scaled.get_mut("faults").and_then(Value::as_object_mut).and_then(|faults| faults.remove("swarm_except"));
         let protocol = self.first_file().as_deref().and_then(shipped::protocol);
@@ -179,7 +184,9 @@ impl Args {
         let is_given = |axis: &&Axis| self.axes().iter().any(|given| given.name == axis.name);
         let has_options = design.vary.iter().filter(is_given).all(|axis| stored.vary.contains(axis));
         let is_built_in = self.file.as_deref().and_then(shipped::scenario).is_some() && !design.about.is_empty();
-        let is_same_sweep = stored.about == design.about && names(stored) == names(design) && has_options;
+        // Its purpose may have been reworded.
+        let is_alike = !stored.about.is_empty() && stored.scenario["protocol"] == design.scenario["protocol"];
+        let is_same_sweep = is_alike && names(stored) == names(design) && has_options;
         let is_same_bug = stored.scenario["bug"] == design.scenario["bug"];
         is_built_in && is_same_sweep && is_same_bug && stored.scenario != design.scenario
     }

@@ -7,11 +7,15 @@ use std::iter;
 use super::{application_selection, longest_axis};
 use crate::report::chart::Body;
 use crate::report::sweep::flat_curves::Curve;
+use crate::report::sweep::notes::is_absent_harm;
 use crate::report::sweep::page::RenderedChart;
-use crate::sweep::axis::Unit;
+use crate::settings::path_of;
+use crate::sweep::axis::{Axis, Unit};
+use crate::sweep::calm::is_commit;
 use crate::sweep::cell::Cell;
 use crate::sweep::chart_spec::{ChartSpec, Kind, Side};
-use crate::sweep::design::is_violation;
+use crate::sweep::design::{Design, is_part_of, is_violation};
+use crate::sweep::prepared::related_to;
 use crate::sweep::results::Results;
 use crate::sweep::sample::{VIOLATIONS, metric_of};
 use seedstorm_model::orchestrator::REPORTED;
@@ -61,6 +65,9 @@ const DEFAULT_FIGURES: [(&str, u8); 28] = [
     ("rumors_per_node", 1),
     ("last_delay.p50", 1),
 ];
+
+/// What commit protocols lead with if their crashes vary. They commit about the same share of their transactions.
+const BLOCKING: [&str; 2] = ["blocked_time.p50", "blocked_until_restart"];
 
 /// What clients lose. A figure is drawn by default if it is above zero in some cell, and then before all others.
 const LOSSES: [&str; 3] = ["lost_per_1000_crashes", "longest_loss.p90", "deleted_reads"];
@@ -125,9 +132,11 @@ pub fn chart_specs(results: &Results) -> Vec<ChartSpec> {
 /// Returns the figures that say most about these axes, best first: up to `count` of them, and all that show harm.
 fn most_telling(results: &Results, figures: Vec<String>, axes: &[usize], count: usize) -> Vec<String> {
     let design = &results.header.design;
-    let headlines = headlines(results);
-    let curve = |figure: &str| axes.iter().map(|&axis| Curve::of(results, figure, axis)).max().unwrap_or(Curve::Absent);
+    let headlines = headlines_along(results, axes);
+    let curve = |figure: &str| Curve::along(results, figure, axes);
     let is_reported = |figure: &String| results.metric(figure).is_some_and(|metric| metric.about == REPORTED);
+    let is_unusual = |figure: &&String| !figures.contains(figure) && curve(figure) == Curve::Moving;
+    let unusual: Vec<String> = headlines.iter().filter(is_unusual).cloned().collect();
     let (mut chosen, mut others): (Vec<String>, Vec<String>) =
         figures.into_iter().partition(|figure| rank(figure) == 0 || figure == DOWNTIME || is_reported(figure));
     if axes.len() < design.vary.len() {
@@ -136,14 +145,22 @@ fn most_telling(results: &Results, figures: Vec<String>, axes: &[usize], count: 
     others.retain(|figure| figure != UPTIME || !misleading_uptime(results));
     // A single cell has no curves at all.
     if results.cells.len() > 1 {
-        others.retain(|figure| curve(figure) > Curve::Constant);
+        // How long three-phase commit blocks is the same everywhere, and that is its point.
+        let leads = |figure: &String| headlines == BLOCKING && figure == BLOCKING[0];
+        others.retain(|figure| curve(figure) > Curve::Constant || leads(figure));
     }
+    let main = headlines.iter().find(|figure| others.contains(figure));
     // A curve that is flat within its intervals is worth a chart if it is the main one, or if no other moves.
-    let is_telling = |figure: &String| curve(figure) == Curve::Moving || headlines.first() == Some(figure);
-    if others.iter().any(is_telling) {
+    let is_telling = |figure: &String| curve(figure) == Curve::Moving || main == Some(figure);
+    if others.iter().any(is_telling) || !unusual.is_empty() {
         others.retain(is_telling);
     }
+    chosen.extend(unusual);
     others.sort_by_cached_key(|figure| (Reverse(protocols_of(results, figure).len()), rank(figure)));
+    if headlines == BLOCKING {
+        let place = |figure: &String| BLOCKING.iter().position(|it| it == figure).unwrap_or(BLOCKING.len());
+        others.sort_by_key(place);
+    }
     // The shares of a commit protocol do not show the requests that never became a transaction.
     let availability = others.iter().skip(count).find(|figure| *figure == AVAILABILITY && count > 1).cloned();
     chosen.extend(others.iter().take(count).cloned().chain(availability));
@@ -155,6 +172,15 @@ fn most_telling(results: &Results, figures: Vec<String>, axes: &[usize], count: 
         }
     }
     chosen
+}
+
+/// Returns the first figure of a built-in sweep about the same settings, if these axes move it, and it would not be
+/// drawn anyway. For example, the points of a ring change only how evenly its keys are spread.
+fn figure_of_prepared_sweep(results: &Results, axes: &[usize]) -> Option<String> {
+    let related = related_to(&results.header.design).into_iter().filter(|sweep| sweep.common_settings > 0);
+    let mut figures = related.filter_map(|sweep| Some(sweep.design.charts.first()?.figure.clone()));
+    let is_usual = |figure: &str| DEFAULT_FIGURES.iter().any(|(usual, _)| metric_of(usual) == metric_of(figure));
+    figures.find(|figure| !is_usual(figure) && Curve::along(results, figure, axes) == Curve::Moving)
 }
 
 /// Returns the protocols of a sweep that have a value of a figure. `None` stands for its only protocol.
@@ -195,13 +221,34 @@ fn for_each_turn(results: &Results) -> Vec<ChartSpec> {
 }
 
 /// Returns what a sweep is mainly about: the first figure that it names, else its protocol's own, else the
-/// availability. If it compares protocols, the figure is one that most of them have.
+/// availability. If it compares protocols, the figure is one that most of them have. If none of these moves, the
+/// figure of a built-in sweep about the same settings comes first.
 pub(in crate::report::sweep) fn headlines(results: &Results) -> Vec<String> {
+    let design = &results.header.design;
+    let combined = (0..design.vary.len()).filter(|&axis| !design.is_in_turn(&design.vary[axis]));
+    headlines_along(results, &Vec::from_iter(combined))
+}
+
+/// Returns whether these axes are about the crashes of commit protocols: they vary them, or have them and compare only
+/// the protocols.
+fn is_about_blocking(design: &Design, axes: &[usize]) -> bool {
+    let axes = || axes.iter().map(|&axis| &design.vary[axis]);
+    let is_of_crashes = |axis: &Axis| axis.paths().any(|path| is_part_of(path_of(path), "faults.crash"));
+    let varied = || axes().filter(|axis| axis.points.len() > 1 && axis.name != "protocol");
+    let has_crashes = if varied().next().is_some() { varied().any(is_of_crashes) } else { axes().any(is_of_crashes) };
+    has_crashes && design.protocols().iter().all(|protocol| is_commit(protocol))
+}
+
+/// As [`headlines`], for the charts over these axes.
+fn headlines_along(results: &Results, axes: &[usize]) -> Vec<String> {
     let (design, known) = (&results.header.design, results.figures());
     if let Some(name) = design.charts.first().map(|chart| &chart.figure).or(design.metrics.first()) {
         let first = known.into_iter().filter(|figure| is_named(figure, name)).min_by_key(|it| rank(it));
         let second = first.as_deref().and_then(|first| complement(results, first));
         return first.into_iter().chain(second).collect();
+    }
+    if is_about_blocking(design, axes) {
+        return BLOCKING.map(str::to_owned).to_vec();
     }
     let own = DEFAULT_FIGURES.iter().filter(|(figure, rank)| *rank == 1 && results.metric(figure).is_some());
     // A protocol can have several, of which its settings measure only some.
@@ -209,8 +256,20 @@ pub(in crate::report::sweep) fn headlines(results: &Results) -> Vec<String> {
     let mut own: Vec<&str> = own.map(|&(figure, _)| figure).filter(is_telling).take(2).collect();
     let available = protocols_of(results, AVAILABILITY).len();
     own.retain(|figure| available <= 1 || protocols_of(results, figure).len() >= available);
-    own.extend(Some(AVAILABILITY).filter(|_| own.is_empty() && available > 0));
-    own.into_iter().map(str::to_owned).collect()
+    // That nothing was lost says nothing about the axes.
+    if available > 0 && own.iter().all(|figure| is_absent_harm(results, figure)) {
+        own.push(AVAILABILITY);
+    }
+    let mut own: Vec<String> = own.into_iter().map(str::to_owned).collect();
+    let curve = |figure: &String| Curve::along(results, figure, axes);
+    if !design.has_turns()
+        && own.iter().all(|figure| curve(figure) != Curve::Moving)
+        && let Some(figure) = figure_of_prepared_sweep(results, axes)
+    {
+        own.retain(|figure| curve(figure) == Curve::Flat);
+        own.insert(0, figure);
+    }
+    own
 }
 
 /// Returns the figure of the file's charts that has a value in all cells in which `first` has none, if there are such
@@ -244,6 +303,8 @@ fn figures_without_chart(results: &Results) -> Vec<String> {
         names.extend((!names.is_empty()).then_some(DOWNTIME));
         names.extend(results.metrics.iter().filter(|metric| metric.about == REPORTED).map(|metric| &*metric.name));
         names.extend(DEFAULT_FIGURES.map(|(name, _)| name));
+        // A failure detector has no operations to divide its messages by.
+        names.extend(results.metric("detection_time").map(|_| "idle_traffic"));
         names.into_iter().map(str::to_owned).filter(|name| known.contains(name)).collect()
     } else {
         design.metrics.iter().flat_map(named).collect()
