@@ -30,6 +30,7 @@ use crate::terminal::console::Console;
 use crate::terminal::error::CliError;
 use crate::terminal::exit::Exit;
 use crate::terminal::sweep_progress::SweepProgress;
+use crate::terminal::units::first_seed;
 use crate::terminal::{browser, interrupt};
 use seedstorm_base::suggest::unknown_name;
 use seedstorm_base::time::Span;
@@ -50,7 +51,7 @@ use seedstorm_campaign::runner::Runner;
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
     /// Protocol such as raft, scenario, Compose file or sweep file, or a built-in one such as sweeps/protocols (see
-    /// `list scenarios`) [default: the application in the working directory, as for `test`]
+    /// `list sweeps`) [default: the application in the working directory, as for `test`]
     #[arg(value_name = "FILE")]
     file: Option<PathBuf>,
     /// Further protocols to compare with the first one
@@ -69,8 +70,8 @@ pub(crate) struct Args {
     /// Number of seeds per cell [default: the number in the sweep file, or 200, or 10 for an application]
     #[arg(long, value_name = "N")]
     seeds: Option<u64>,
-    /// First seed
-    #[arg(long, value_name = "SEED", default_value_t = 0)]
+    /// First seed, or the hash of a commit
+    #[arg(long, value_name = "SEED", default_value_t = 0, value_parser = first_seed)]
     from: u64,
     /// Stop running a cell once the confidence interval of this metric is narrow enough, such as availability=1%,
     /// latency.p99=5% or failover_time.p50=10ms; checked after 50, 100, 200, 400, … seeds

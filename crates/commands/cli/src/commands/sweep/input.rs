@@ -97,15 +97,14 @@ impl Args {
         if self.others.is_empty() {
             return Ok(());
         }
+        let mut words =
+            self.file.iter().chain(&self.others).filter(|file| !file.exists()).filter_map(|file| file.to_str());
+        if let Some(setting) = words.find(|word| word.contains('=')) {
+            return Err(CliError::input(format!("{setting}: this is no file; write --vary {}", quote(setting))));
+        }
         let mut seen = Vec::new();
         for file in self.file.iter().chain(&self.others) {
             let Some(protocol) = shipped::protocol(file) else {
-                if let Some(setting) = file.to_str().filter(|word| word.contains('=')) {
-                    return Err(CliError::input(format!(
-                        "{setting}: this is no file; write --vary {}",
-                        quote(setting)
-                    )));
-                }
                 shipped::load(file)?;
                 let advice = "only protocols can be compared, as in `sweep raft paxos 2pc`; sweep one file at a time";
                 return Err(CliError::input(format!("{}: {advice}", file.display())));
