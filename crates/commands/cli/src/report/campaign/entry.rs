@@ -236,7 +236,9 @@ impl Entry<'_> {
             Kind::Failure(FailureKind::Panic) => "PANIC".to_owned(),
             Kind::Failure(FailureKind::Endless) => "UNKNOWN".to_owned(),
             Kind::Failure(FailureKind::Safety) => format!("VIOLATED: {}", self.title),
-            Kind::Failure(FailureKind::Liveness) => format!("VIOLATED: {}", liveness_title(&self.title)),
+            Kind::Failure(FailureKind::Liveness) => {
+                format!("VIOLATED: {}", liveness_title(&self.title).as_ref().unwrap_or(&self.title))
+            }
             kind if self.frequency.is_empty() => format!("{}: {}", kind.word(), self.line()),
             kind => format!("{}: {}", kind.word(), self.title),
         };

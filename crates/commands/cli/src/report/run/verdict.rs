@@ -11,7 +11,7 @@ use crate::report::{phrases, unchecked};
 use seedstorm_base::ids::NodeNames;
 use seedstorm_base::time::Span;
 use seedstorm_campaign::campaign::answer::{Answer, SERVICE_ENDED, failure_title};
-use seedstorm_campaign::campaign::{CONVERGENCE, holds_unless_seen};
+use seedstorm_campaign::campaign::holds_unless_seen;
 use seedstorm_campaign::runner::{KERNEL_PROPERTIES, Runner, tight_timeout};
 use seedstorm_kernel::scenario::{Expect, Scenario};
 use seedstorm_kernel::sim::{DIAGNOSIS, ENDLESS, Failure, FailureKind, Liveness, Outcome, PANIC};
@@ -223,8 +223,8 @@ pub(in crate::report) fn headline(
             (TextStyle::Bad, format!("VIOLATED: {property}, a safety property, at {at}"))
         }
         RunVerdict::Broke { kind: FailureKind::Liveness, property } => {
-            let kind = if property == CONVERGENCE { ", a liveness property" } else { "" };
-            (TextStyle::Bad, format!("VIOLATED: {}{kind}, checked at {at}", liveness_title(property)))
+            let title = liveness_title(property).unwrap_or_else(|| format!("{property}, a liveness property"));
+            (TextStyle::Bad, format!("VIOLATED: {title}, checked at {at}"))
         }
         RunVerdict::Broke { kind: FailureKind::Panic, .. } => (TextStyle::Bad, format!("PANICKED at {at}")),
         RunVerdict::Broke { kind: FailureKind::Endless, .. } => {
@@ -262,10 +262,10 @@ pub(in crate::report) fn headline(
     }
 }
 
-/// What a headline calls a failure of liveness. The name alone could be misread, because a property such as `agreement`
-/// also has a part that is about safety.
-pub(in crate::report) fn liveness_title(property: &str) -> String {
-    if property == CONVERGENCE { property.to_owned() } else { format!("liveness ({property} was not reached in time)") }
+/// What a headline calls a failure of liveness, if the name of its property would read as a failure of safety.
+pub(in crate::report) fn liveness_title(property: &str) -> Option<String> {
+    const ALSO_SAFETY: [&str; 4] = ["agreement", "replicas_equal", "same_result", "writes_kept"];
+    ALSO_SAFETY.contains(&property).then(|| format!("liveness ({property} was not reached in time)"))
 }
 
 /// The clauses that end a pass: services that have exited, and properties that settings have turned off.
