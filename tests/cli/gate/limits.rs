@@ -76,6 +76,9 @@ fn a_check_that_nothing_could_violate_has_one_status() {
     let said = Sandbox::new().run(&["run", "heartbeat/default", "--set", "faults={}", "--set", "network={}"]);
     assert!(said.unwrapped().contains("eventual_weak_accuracy held"), "{}", said.out);
     assert_eq!(said.out.matches("eventual_weak_accuracy").count(), 1, "{}", said.out);
+    let said =
+        gate(&Sandbox::new(), &format!("heartbeat/default --set faults={{}} --set network={{}} --seeds 1 {QUICK}"));
+    assert!(said.unwrapped().contains("eventual_weak_accuracy 0 held"), "{}", said.out);
 }
 
 #[test]
@@ -92,4 +95,24 @@ fn each_commit_has_its_own_seeds() {
     };
     assert_eq!(seeds("--seeds 2 --from 8e690168d3b1c5a7f0e2b4d6981a3c5e7f9b0d2c")[1], 0x8e69_016a_u64);
     assert_eq!(seeds("--for 1min --max-failures 1 --set max_seeds=1 --from 0xf000000000000000")[0], 0xf_u64 << 60);
+}
+
+#[test]
+fn among_other_scenarios_the_advice_is_a_whole_command() {
+    let lab = Sandbox::calm();
+    let said = gate(&lab, &format!("calm.json rumor/start --set settle=0s --seeds 1 {QUICK}"));
+    let command = advised(&said.out);
+    assert_eq!(command, ["seedstorm", "gate", "calm.json", "--set", "settle=null"]);
+    let again = gate(&lab, &format!("{} --seeds 1 {QUICK}", command[2..].join(" ")));
+    assert!(again.code == 0 && !again.out.contains("not checked"), "{}", again.out);
+}
+
+#[test]
+fn the_notes_of_the_command_reach_its_reports() {
+    let lab = Sandbox::new();
+    let files = "--junit j.xml --report r.html";
+    let said = gate(&lab, &format!("paxos/calm --bug acceptor-amnesia --seeds 1 {files} {QUICK}"));
+    for text in [said.err, lab.read("j.xml"), lab.read("r.html")] {
+        assert!(text.contains("uses the best built-in scenario for it"), "{text}");
+    }
 }

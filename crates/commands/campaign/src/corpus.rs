@@ -87,7 +87,7 @@ pub fn check(
             }
             Reaimed::Gone(gone) => {
                 let now = CorpusStatus::Stale { reason: gone.to_string(), remedy: tally::REPLACE_FILE.to_owned() };
-                let case = CorpusCase { file, was, now, search: None };
+                let case = CorpusCase { file, was, now, search: None, notes: Vec::new() };
                 return Ok(Some(CheckedCase { case, as_stored: None, failing_variation: None }));
             }
             Reaimed::Stopped => return Ok(None),
@@ -108,7 +108,7 @@ pub fn check(
         return Ok(None);
     }
     let now = tally.status(stored.scenario.broke_in)?;
-    let case = CorpusCase { file, was, now, search: Some(tally.counts) };
+    let case = CorpusCase { file, was, now, search: Some(tally.counts), notes: Vec::new() };
     Ok(Some(CheckedCase { case, as_stored: Some(as_stored), failing_variation: tally.failing_variation }))
 }
 

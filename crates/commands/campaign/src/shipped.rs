@@ -3,6 +3,7 @@
 //! Only a program can contain them. If the library did, each edit of the guide would compile the library anew.
 
 mod questions;
+mod relatives;
 mod topics;
 
 use std::collections::BTreeMap;
@@ -11,6 +12,7 @@ use std::sync::OnceLock;
 
 use crate::formats;
 pub use questions::{Question, questions};
+pub use relatives::on_byzantine_faults;
 use seedstorm_base::suggest::closest_name;
 use seedstorm_kernel::scenario::{Document, ScenarioError};
 pub use topics::common_words;
@@ -169,10 +171,14 @@ fn unknown_word(word: &str) -> String {
     let file = closest_name(word, files.iter().filter_map(|file| file.file_stem()?.to_str()))
         .and_then(|near| files.iter().find(|file| file.file_stem().is_some_and(|stem| stem == near)))
         .map_or_else(String::new, |file| format!(" (did you mean {}?)", file.display()));
-    let built_in = on_topic(word, &entries()).or_else(|| hint(word).filter(|_| file.is_empty())).unwrap_or_else(|| {
-        let names: Vec<&str> = scenarios().filter_map(|(name, _)| name.strip_suffix("/default")).collect();
-        format!("; the built-in protocols are {} {SEE_ALSO}", names.join(", "))
-    });
+    let built_in = relatives::nearest(word).map(|nearest| format!("; {nearest} {SEE_ALSO}"));
+    let built_in = built_in
+        .or_else(|| on_topic(word, &entries()))
+        .or_else(|| hint(word).filter(|_| file.is_empty()))
+        .unwrap_or_else(|| {
+            let names: Vec<&str> = scenarios().filter_map(|(name, _)| name.strip_suffix("/default")).collect();
+            format!("; the built-in protocols are {} {SEE_ALSO}", names.join(", "))
+        });
     format!("there is no such file{file}{built_in}")
 }
 

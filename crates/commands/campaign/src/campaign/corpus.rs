@@ -22,6 +22,9 @@ pub struct CorpusCase {
     /// What was tried, if it has run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub search: Option<CorpusSearch>,
+    /// Reasons to doubt its result, such as parts of its plan that no longer take effect.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<String>,
 }
 
 /// The runs of a saved case.

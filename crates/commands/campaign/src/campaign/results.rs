@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use super::call_summary::{self, CallCounts, Incomplete, has_no_point};
 use super::corpus::CorpusCase;
-use super::coverage::{Coverage, CoverageGap, TooFewRuns};
+use super::coverage::{Coverage, CoverageGap, TooFewRuns, holds_unless_seen};
 use super::determinism::DeterminismCheck;
 use super::explored::Explored;
 use super::finding::{Artifacts, Finding};
@@ -61,6 +61,9 @@ pub struct Results {
     /// Settings that no run had together, and settings under which a fact was never reported.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub never_together: Vec<MissingPair>,
+    /// What else the command has left out or found doubtful, such as the sweeps in a directory of scenarios.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<String>,
     /// The campaign was interrupted.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub interrupted: bool,
@@ -118,6 +121,9 @@ pub struct ScenarioResults {
     /// The properties that it names under `checks`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub checks: Vec<String>,
+    /// Those of them that forbid an event, so that a run without it passes them unevaluated.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub forbidding_checks: Vec<String>,
     /// Why its runs took longer than they had to.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub slowdowns: Vec<String>,
@@ -160,13 +166,15 @@ impl ScenarioResults {
     /// The results before any run of a scenario, into which `bug` was injected in addition to what its file says.
     #[must_use]
     pub fn new(job: &Job<'_>, bug: Option<&str>) -> Self {
+        let checks = job.checks();
         Self {
             file: job.document.file().unwrap_or_default().to_owned(),
             protocol: job.runner.name().to_owned(),
             bug: bug.map(str::to_owned),
             gives_up: job.given_up(),
             doubts: job.doubts(),
-            checks: job.checks(),
+            forbidding_checks: checks.iter().filter(|name| holds_unless_seen(job.runner, name)).cloned().collect(),
+            checks,
             store: StoreTest::of(job.document.value()),
             ..Self::default()
         }
@@ -410,6 +418,7 @@ impl Results {
             unusable,
             skipped: Vec::new(),
             all_skipped: false,
+            notes: Vec::new(),
             interrupted,
             exit_code: 0,
         }
@@ -426,6 +435,16 @@ impl Results {
             .chain(self.all_skipped.then_some(CampaignVerdict::Vacuous))
             .min()
             .unwrap_or(CampaignVerdict::Holds)
+    }
+
+    /// Its own notes, and those of the cases of its corpus.
+    #[must_use]
+    pub fn all_notes(&self) -> Vec<String> {
+        let mut all = self.notes.clone();
+        for case in &self.corpus {
+            all.extend(case.notes.iter().map(|note| format!("{}: {note}", case.file)));
+        }
+        all
     }
 
     /// Adds the results of another shard.
@@ -467,6 +486,7 @@ impl Results {
         }
         add_new(&mut self.unusable, other.unusable);
         add_new(&mut self.skipped, other.skipped);
+        add_new(&mut self.notes, other.notes);
         self.all_skipped &= other.all_skipped;
         self.interrupted |= other.interrupted;
         Ok(())

@@ -78,9 +78,8 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     for file in &models_elsewhere {
         console.print_note(&format!("skipped: {file}: the first shard model checks it"));
     }
-    if !sweeps.is_empty() {
-        console.print_note(&format!("left out, because `sweep` runs them: {}", sweeps.join(", ")));
-    }
+    let left_out = (!sweeps.is_empty()).then(|| format!("left out, because `sweep` runs them: {}", sweeps.join(", ")));
+    left_out.iter().for_each(|note| console.print_note(note));
     if jobs.is_empty() && unusable.len() == 1 && args.options.corpus.is_none() {
         return Err(CliError { origin: ErrorLocation::Elsewhere, ..unusable.remove(0).1 });
     }
@@ -90,12 +89,7 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     if let Some(bug) = args.bug.as_ref().filter(|_| has_none) {
         return Err(CliError::input(format!("--bug: none of these protocols has the bug {bug:?} (see `list bugs`)")));
     }
-    for job in &jobs {
-        let time = args.options.note_on_time(job);
-        for note in job.doubts().into_iter().chain(job.given_up()).chain(time) {
-            console.print_note(&format!("{}: {note}", scenario_path(job)));
-        }
-    }
+    jobs.iter().for_each(|job| args.announce(job, console));
     let corpus = args
         .options
         .corpus
@@ -103,9 +97,10 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         .map(|folder| corpus::run(folder, (args.options.jobs, files), runners, console))
         .transpose()?;
     let interrupted = interrupt::stop_flag().load(Ordering::Relaxed);
-    let mut gate = Gate { args, jobs: &jobs, files, started, scenarios: Vec::new(), unusable, interrupted };
+    let notes = Vec::from_iter(left_out);
+    let mut gate = Gate { args, jobs: &jobs, files, started, scenarios: Vec::new(), unusable, notes, interrupted };
     gate.run_all(console);
-    let Gate { scenarios, unusable, interrupted, .. } = gate;
+    let Gate { scenarios, unusable, mut notes, interrupted, .. } = gate;
     // A second scenario does not hide what the runs of the named one have covered.
     if let ([first, second], [_, job]) = (&scenarios[..], &jobs[..])
         && args.is_second(job)
@@ -114,10 +109,10 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         console.print(&text::details(&ScenarioReport::of(first), args.options.outputs.verbose, console.format()));
     }
     if args.options.shard.is_none() && !interrupted {
-        bug_hunts::notes(&scenarios, runners).iter().for_each(|note| console.print_note(note));
+        notes.extend(bug_hunts::notes(&scenarios, runners).into_iter().inspect(|note| console.print_note(note)));
     }
     let mut results = Results::new(scenarios, unusable, interrupted);
-    (results.corpus, results.skipped) = (corpus.unwrap_or_default(), skipped);
+    (results.corpus, results.skipped, results.notes) = (corpus.unwrap_or_default(), skipped, notes);
     results.all_skipped =
         jobs.is_empty() && !args.paths.is_empty() && results.unusable.is_empty() && models_elsewhere.is_empty();
     if args.options.open {
@@ -127,6 +122,23 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
 }
 
 impl Args {
+    /// Prints what the user should know about a scenario before it runs.
+    fn announce(&self, job: &Job<'_>, console: &Console) {
+        let mut notes = Vec::new();
+        // The name of a protocol does not say which of its variants are tested.
+        let protocol = job.runner.name();
+        if self.paths.iter().any(|path| shipped::protocol(path) == Some(protocol))
+            && self.bug.is_none()
+            && scenario_path(job) == format!("{protocol}/default")
+        {
+            let about = job.document.value()["about"].as_str().unwrap_or_default();
+            notes.push(format!("{about}; `list questions --protocol {protocol}` has scenarios for other questions"));
+        }
+        for note in notes.into_iter().chain(job.doubts()).chain(job.given_up()).chain(self.options.note_on_time(job)) {
+            console.print_note(&format!("{}: {note}", scenario_path(job)));
+        }
+    }
+
     /// Whether a scenario defines this bug itself.
     fn defines(&self, bug: &str) -> bool {
         self.documents().any(|document| document.value()["params"]["bugs"].get(bug).is_some())
@@ -335,6 +347,8 @@ struct Gate<'a> {
     started: Instant,
     scenarios: Vec<ScenarioResults>,
     unusable: Vec<UnusableFile>,
+    /// The notes that it has printed, and that its reports repeat.
+    notes: Vec<String>,
     interrupted: bool,
 }
 
@@ -397,7 +411,7 @@ impl Gate<'_> {
     }
 
     /// Says what became of the frequencies that are usual for a scenario.
-    fn print_baseline(&self, job: &Job<'_>, results: &ScenarioResults, console: &Console) {
+    fn print_baseline(&mut self, job: &Job<'_>, results: &ScenarioResults, console: &Console) {
         if results.explored.is_some() || !results.set.is_empty() || results.bug.is_some() {
             return;
         }
@@ -406,7 +420,9 @@ impl Gate<'_> {
             console.print_note(&format!("{}: its frequencies were {recorded}", results.file));
         } else if Frequencies::are_outdated(&job.document) {
             let renew = "--seeds 1000 --save-frequencies";
-            console.print_note(&format!("{} has changed since its frequencies were measured ({renew})", results.file));
+            let note = format!("{} has changed since its frequencies were measured ({renew})", results.file);
+            console.print_note(&note);
+            self.notes.push(note);
         }
     }
 

@@ -84,7 +84,12 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         scenario.find_coverage_gaps(&Job::new(runners, document)?, usual.as_ref());
         scenario.find_missing_seeds();
     }
-    bug_hunts::notes(&results.scenarios, runners).iter().for_each(|note| console.print_note(note));
+    for note in bug_hunts::notes(&results.scenarios, runners) {
+        if !results.notes.contains(&note) {
+            results.notes.push(note);
+        }
+    }
+    results.all_notes().iter().for_each(|note| console.print_note(note));
     let is_single = results.scenarios.len() == 1;
     if !results.corpus.is_empty() {
         console.print(&text::corpus_table(&builder::corpus(&results.corpus), console.format()));

@@ -73,7 +73,7 @@ impl<'a> Corpus<'a> {
             Err(panic) => format!("before its first event it {}", panic.evidence()),
         };
         let now = CorpusStatus::Unusable { error };
-        Some(CorpusCase { file: file.display().to_string(), was: None, now, search: None })
+        Some(CorpusCase { file: file.display().to_string(), was: None, now, search: None, notes: Vec::new() })
     }
 
     fn load(&self, path: &Path) -> Result<LoadedCase<'a>, CliError> {
@@ -103,9 +103,11 @@ impl<'a> Corpus<'a> {
         let Some(CheckedCase { mut case, as_stored, failing_variation }) = checked else { return Ok(None) };
         if let Some(outcome) = as_stored.filter(|_| !case.is_stale()) {
             // Parts of the saved plan may no longer take effect.
-            summary::notes(&outcome).iter().for_each(|note| self.console.print_note(&format!("{}: {note}", case.file)));
+            case.notes = summary::notes(&outcome);
+            case.notes.iter().for_each(|note| self.console.print_note(&format!("{}: {note}", case.file)));
             if has_checker && digest == Some(outcome.digest) && outcome.failure().is_none() {
                 self.console.print_warning(&format!("{}: {CHECKER_DIFFERS}", case.file));
+                case.notes.push(CHECKER_DIFFERS.to_owned());
             }
         }
         let replay = match failing_variation.as_deref() {

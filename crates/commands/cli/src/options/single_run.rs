@@ -235,7 +235,7 @@ impl Prepared<'_> {
                 return format!("no {kind} fault took effect in this run; try another seed");
             }
             let words = format!("{} --seed {} {AT_LEAST_ONCE}", self.command, self.seed);
-            format!("this seed has drawn no {kind} fault; `{}` has at least one", command(&words))
+            format!("this seed has drawn no {kind} fault; `{}` plans at least one", command(&words))
         };
         outcome.ledger.used().filter(is_missing).map(note).collect()
     }

@@ -11,4 +11,5 @@ pub mod page;
 mod promises;
 mod suggestions;
 pub mod text;
+mod variants;
 mod words;

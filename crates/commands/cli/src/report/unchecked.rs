@@ -43,6 +43,12 @@ pub(super) fn options(properties: &BTreeMap<String, Unchecked>, checks: &[String
     options.join(" ")
 }
 
+/// Whether those options take the place of this argument of `--set`.
+pub(super) fn replaces(properties: &BTreeMap<String, Unchecked>, assignment: &str) -> bool {
+    let setting = |property: &String| if property == CONVERGENCE { "settle" } else { "checks" };
+    assignment.split_once('=').is_some_and(|(name, _)| properties.keys().any(|property| setting(property) == name))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

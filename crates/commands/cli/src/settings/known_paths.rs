@@ -8,7 +8,7 @@ use super::node_settings::own_setting;
 use super::{PlainFault, SHORT_NAMES, is_short};
 use seedstorm_base::suggest::closest_name;
 use seedstorm_campaign::runner::Runner;
-use seedstorm_campaign::shipped::common_words;
+use seedstorm_campaign::shipped::{common_words, on_byzantine_faults};
 use seedstorm_kernel::scenario::setting::{get, without_indices};
 
 /// What other tools call our settings.
@@ -76,7 +76,9 @@ impl KnownPaths {
             _ => true,
         });
         let near = nearest(path, &usable);
-        let hint = if near.is_empty() {
+        let hint = if let Some(sentence) = on_byzantine_faults(name) {
+            format!("; {sentence}")
+        } else if near.is_empty() {
             self.own_names(scenario, name)
         } else {
             format!("; did you mean {}?", near.join(" or "))

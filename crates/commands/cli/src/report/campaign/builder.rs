@@ -18,7 +18,8 @@ use seedstorm_application::spec::PROTOCOL;
 use seedstorm_campaign::campaign::{CorpusCase, Results, ScenarioResults};
 
 use super::entry::Entry;
-use super::report::{Report, ScenarioReport, System};
+use super::report::{Limit, Report, ScenarioReport, System};
+use limits::Company;
 
 impl<'a> Report<'a> {
     pub(crate) fn of(results: &'a Results) -> Self {
@@ -34,6 +35,7 @@ impl<'a> Report<'a> {
             verdict: verdict::of_campaign(results),
             repeats_scenario: is_alone && !results.interrupted && results.skipped.is_empty(),
             limits,
+            notes: results.all_notes().into_iter().map(|note| Limit::note("note", note)).collect(),
             scenarios,
             corpus: corpus(&results.corpus),
             files: entries::of_files(results),
@@ -45,13 +47,16 @@ impl<'a> Report<'a> {
 impl<'a> ScenarioReport<'a> {
     /// The report of a scenario that has run alone.
     pub(crate) fn of(scenario: &'a ScenarioResults) -> Self {
-        let mut report = Self::among_others(scenario);
-        report.limits.splice(0..0, limits::of_coverage(from_ref(scenario)));
-        report
+        let limits = [limits::of_coverage(from_ref(scenario)), limits::of_scenario(scenario, Company::Alone)];
+        Self::with(scenario, limits.concat())
     }
 
     /// Its report without the limits that other scenarios may make up for.
     fn among_others(scenario: &'a ScenarioResults) -> Self {
+        Self::with(scenario, limits::of_scenario(scenario, Company::AmongOthers))
+    }
+
+    fn with(scenario: &'a ScenarioResults, limits: Vec<Limit>) -> Self {
         let system = match &scenario.explored {
             Some(model) => System::Model(&model.story),
             None if scenario.tally.suite.is_some() => {
@@ -67,7 +72,7 @@ impl<'a> ScenarioReport<'a> {
             title: title(scenario),
             system,
             verdict: verdict::of_scenario(scenario),
-            limits: limits::of_scenario(scenario),
+            limits,
             entries: entries::of_scenario(scenario),
             checks: checks::of_scenario(scenario),
             overview: statistics::overview(scenario),

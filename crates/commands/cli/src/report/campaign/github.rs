@@ -70,7 +70,7 @@ pub(crate) fn summary(report: &Report<'_>) -> String {
         let (name, caveats) = (escape(name), escape(&verdict.caveats));
         text += &format!("| {name} | {} | {} | {word}{caveats} |\n", overview.runs, overview.failed);
     }
-    text.extend(report.limits.iter().map(limit_item));
+    text.extend(report.limits.iter().chain(&report.notes).map(limit_item));
     for ScenarioReport { name, verdict, entries, limits, .. } in &report.scenarios {
         if report.scenarios.len() == 1 || !limits.is_empty() || entries.iter().any(|entry| entry.kind != Kind::TooFew) {
             text += &format!("\n### {}\n\n{}\n", escape(name), escape(&verdict.line));

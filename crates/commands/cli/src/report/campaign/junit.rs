@@ -22,8 +22,8 @@ pub(crate) fn xml(report: &Report<'_>) -> Result<String, String> {
         suites.push(TestSuite::new("campaign"));
     }
     // The format has no place for the output of a whole report.
-    if !report.repeats_scenario {
-        suites[0].set_system_out(output(&report.verdict.line, &report.limits, &[]));
+    if !report.repeats_scenario || !report.notes.is_empty() {
+        suites[0].set_system_out(output(&report.verdict.line, &[&report.limits[..], &report.notes].concat(), &[]));
     }
     let mut xml = quick_junit::Report::new("seedstorm");
     xml.add_test_suites(suites);

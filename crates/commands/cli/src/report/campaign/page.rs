@@ -135,7 +135,7 @@ pub(crate) fn html(report: &Report<'_>, locate: Locate<'_>) -> String {
     let verdict = &report.verdict.line;
     let mut body = format!("<h1 class=\"{}\">{}</h1>\n", class(report.verdict.style), Escaped(verdict));
     body.extend(report.files.iter().chain(&report.corpus).map(|it| entry(it, locate)));
-    body.extend(report.limits.iter().map(|it| limit(it, locate)));
+    body.extend(report.limits.iter().chain(&report.notes).map(|it| limit(it, locate)));
     // Those that fail come first.
     let mut scenarios: Vec<&ScenarioReport<'_>> = report.scenarios.iter().collect();
     scenarios.sort_by_key(|scenario| scenario.verdict.rank);

@@ -14,6 +14,8 @@ pub(crate) struct Report<'a> {
     pub(super) repeats_scenario: bool,
     /// What several scenarios together have left out. A single scenario has these limits itself.
     pub(super) limits: Vec<Limit>,
+    /// What else the command has left out or found doubtful. It has printed each of these when it arose.
+    pub(super) notes: Vec<Limit>,
     pub(super) scenarios: Vec<ScenarioReport<'a>>,
     /// An entry for each case of the corpus.
     pub(super) corpus: Vec<Entry<'a>>,

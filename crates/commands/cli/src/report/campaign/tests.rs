@@ -20,7 +20,7 @@ fn fixtures() -> Vec<(String, Results)> {
 }
 
 fn formats(report: &Report<'_>) -> [(&'static str, String); 5] {
-    let mut terminal = String::new();
+    let mut terminal: String = report.notes.iter().map(|note| note.headline() + "\n").collect();
     // As in a gate, one of several scenarios is printed only if it has a problem.
     for scenario in &report.scenarios {
         if report.scenarios.len() == 1 {
@@ -58,7 +58,8 @@ fn letters(text: &str) -> String {
 fn must_be_said(report: &Report<'_>) -> Vec<String> {
     let mut all =
         vec![if report.repeats_scenario { &report.scenarios[0].verdict } else { &report.verdict }.line.clone()];
-    let limits = report.limits.iter().chain(report.scenarios.iter().flat_map(|scenario| &scenario.limits));
+    let of_scenarios = report.scenarios.iter().flat_map(|scenario| &scenario.limits);
+    let limits = report.limits.iter().chain(&report.notes).chain(of_scenarios);
     for Limit { text, rows, .. } in limits {
         all.push(text.clone());
         all.extend(rows.iter().filter(|row| row.content != Content::Reproducer).map(|row| row.text.clone()));

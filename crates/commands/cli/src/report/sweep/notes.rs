@@ -8,14 +8,17 @@ use super::application::occurs;
 use super::charts::figure_words;
 use super::meaning::{LIVENESS_CHECK, has_liveness_check, meaning};
 use super::page::listed;
-use super::{flat_curves, promises};
-use crate::settings::path_of;
-use crate::sweep::axis::Axis;
+use super::{flat_curves, promises, variants};
+use crate::settings::{PlainFault, TIMEOUT, path_of, random_faults};
+use crate::sweep::axis::{Axis, Unit};
 use crate::sweep::calm::is_commit;
 use crate::sweep::cell::Cell;
 use crate::sweep::design::{Design, is_part_of};
 use crate::sweep::results::Results;
 use crate::sweep::sample::{RECOVERY, metric_of};
+use seedstorm_application::spec::PROTOCOL;
+use seedstorm_base::time::Span;
+use seedstorm_campaign::campaign::CONVERGENCE;
 
 /// The figures that count what a protocol gets wrong if its settings weaken a guarantee, each with what that takes.
 const HARMS: [(&str, &str); 3] = [
@@ -32,11 +35,34 @@ pub(super) fn is_absent_harm(results: &Results, figure: &str) -> bool {
     HARMS.iter().any(|(harm, _)| *harm == figure) && !occurs(results, None, figure)
 }
 
+fn is_of_delay(path: &str) -> bool {
+    PlainFault::named(path) == Some(PlainFault::Delay) || path == "network.latency"
+}
+
+/// Returns whether nothing fails in a sweep of state machines, although its messages may be slow.
+pub(super) fn has_only_delays(design: &Design) -> bool {
+    let is_of_failure = |path: &str| {
+        !is_of_delay(path)
+            && (PlainFault::named(path).is_some()
+                || ["faults", "network.loss"].iter().any(|it| is_part_of(path_of(path), it)))
+    };
+    let is_calm = |scenario: &Value| {
+        scenario["protocol"] != PROTOCOL
+            && random_faults(scenario).is_empty()
+            && [&scenario["faults"]["timeline"], &scenario["network"]["loss"]].iter().all(|it| it.is_null())
+    };
+    !design.vary.iter().flat_map(Axis::paths).any(is_of_failure)
+        && design.scenarios.values().chain([&design.scenario]).all(is_calm)
+}
+
 /// Returns the notes about results whose tables and charts show these figures.
 pub(super) fn notes(results: &Results, shown: &[String]) -> Vec<String> {
     let mut notes = flat_curves::notes(results);
     notes.extend(scarce_figures(results, shown));
     notes.extend(limits_of_the_scenario(&results.header.design));
+    notes.extend(delay_exceeds_timeouts(results));
+    notes.extend(kind_of_violations(results));
+    notes.extend(variants::sentences(&results.header.design));
     notes.extend(what_recovery_measures(results));
     notes.extend(promises::sentences(results));
     notes.extend(unseen_harms(results));
@@ -68,7 +94,11 @@ fn limits_of_the_scenario(design: &Design) -> Vec<String> {
     let changes = |path: &str| design.vary.iter().flat_map(Axis::paths).any(|changed| changed == path);
     if protocols.contains("paxos") {
         notes
-            .push("paxos decides only once, and then repeats that value; multi_paxos keeps a log, as raft does".into());
+            .push("paxos decides only once, and later operations just read that value, so only the decision time shows its two \
+             phases; multi_paxos keeps a log, as raft does".into());
+    }
+    if protocols.contains("heartbeat") && design.varies_nodes() {
+        notes.push("idle traffic is what one node sends; multiply it by the nodes for the whole cluster".into());
     }
     if protocols.contains("rumor") && last["params"].get("anti_entropy").is_none() && !changes("params.anti_entropy") {
         notes.push(
@@ -91,6 +121,34 @@ fn limits_of_the_scenario(design: &Design) -> Vec<String> {
         );
     }
     notes
+}
+
+/// Explains a collapse under delays that the protocol's timeouts do not allow for.
+fn delay_exceeds_timeouts(results: &Results) -> Option<String> {
+    const MAIN_SHARES: [&str; 3] = ["committed", "availability", "query_accuracy"];
+    let design = &results.header.design;
+    let paths = || design.vary.iter().flat_map(Axis::paths);
+    let delays = design.vary.iter().filter(|axis| axis.unit == Unit::Seconds && axis.paths().all(is_of_delay));
+    let longest = delays.flat_map(|axis| &axis.points).map(|point| point.x).reduce(f64::max)?;
+    let has_collapsed = |cell: &Cell| MAIN_SHARES.iter().filter_map(|name| cell.figure(name)).any(|it| it.value < 0.5);
+    if !has_only_delays(design) || paths().any(|path| path == TIMEOUT) || !results.cells.iter().any(has_collapsed) {
+        return None;
+    }
+    // A round trip, and as much again.
+    let timeout = Span::ms((longest * 4_000.0).ceil() as u64);
+    Some(format!(
+        "in some cells, messages take longer than the timeouts allow, so the nodes give up on each other; add --set \
+         timeout={timeout} --force to see the effect of the delay alone"
+    ))
+}
+
+/// Says so if nothing unsafe has happened, which a share of violations does not show.
+fn kind_of_violations(results: &Results) -> Option<String> {
+    let broken: BTreeSet<&str> = results.cells.iter().flat_map(|cell| cell.broke.keys()).map(String::as_str).collect();
+    let is_of_liveness = broken.iter().all(|name| [CONVERGENCE, "stable_leader"].contains(name));
+    let note = "all violations are of liveness: the nodes did not recover in time, but no run was unsafe";
+    (!broken.is_empty() && is_of_liveness && results.cells.iter().all(|cell| cell.counted == 0))
+        .then(|| note.to_owned())
 }
 
 /// Names the metric that people mean by `recovery`.

@@ -58,6 +58,8 @@ pub(crate) fn text_for(
     if broken > 0 {
         out.row_in(TextStyle::Warning, "violations", &format!("in {}", plural(broken, "run")));
         add_failing_seeds(&mut out, results, folder, command);
+    } else if design.application.is_none() && results.cells.iter().all(|cell| cell.gives_up.is_empty()) {
+        out.row("violations", "none in these runs");
     }
     for drawn in charts.iter().map(|chart| &chart.drawn).filter(|drawn| drawn.has_prediction()) {
         let style = if drawn.mismatches.len() * 10 > drawn.compared { TextStyle::Warning } else { TextStyle::Plain };

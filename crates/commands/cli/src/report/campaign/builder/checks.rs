@@ -47,12 +47,15 @@ fn of_invariant<'a>(name: &'a str, scenario: &ScenarioResults) -> Check<'a> {
         sums.map(|sums| how_often(sums, scenario))
     };
     let is_evaluated = tally.evaluated.get(name).is_some_and(|&times| times > 0);
+    let is_passed_by_absence = tally.runs > tally.failures() && scenario.forbidding_checks.iter().any(|it| it == name);
     let (status, reason) = if let Some(often) = violated(&tally.findings) {
         (Status::Failed, format!("violated in {often}"))
     } else if let Some(often) = violated(tally.expected.as_slice()) {
         (Status::Passed, format!("violated in {often}, as expected"))
     } else if let Some(&runs) = tally.counted.get(name) {
         (Status::Skipped, format!("violated in {}, as the settings allow", plural(runs, "run")))
+    } else if is_passed_by_absence && !is_evaluated && !tally.unknown.contains_key(name) {
+        (Status::Passed, "held: nothing happened that could violate it".to_owned())
     } else {
         let reason = match (tally.unknown.get(name), tally.unchecked.get(name)) {
             (Some(&times), _) => unknown_note(times),

@@ -6,14 +6,21 @@ use seedstorm_campaign::campaign::{MissingPair, RunWarning, ScenarioResults};
 
 use super::statistics::branch_count;
 use super::{explored, restarts, store};
-use crate::report::campaign::entry::Content;
+use crate::report::campaign::entry::{Content, Severity};
 use crate::report::campaign::report::Limit;
 use crate::report::terminal::{count, plural};
 use crate::report::unchecked;
 
+/// Whether a scenario is the only one of its campaign.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Company {
+    Alone,
+    AmongOthers,
+}
+
 /// The limits of one scenario, whatever others have run. What its settings have turned off comes last, next to the
 /// verdict.
-pub(super) fn of_scenario(scenario: &ScenarioResults) -> Vec<Limit> {
+pub(super) fn of_scenario(scenario: &ScenarioResults, company: Company) -> Vec<Limit> {
     let tally = &scenario.tally;
     let mut all = Vec::new();
     if scenario.recheck.twice == 0 && !scenario.recheck.digests.is_empty() {
@@ -40,12 +47,29 @@ pub(super) fn of_scenario(scenario: &ScenarioResults) -> Vec<Limit> {
     all.extend(explored::limits(scenario));
     let notes = scenario.gives_up.iter().chain(&scenario.slowdowns).chain(&scenario.blind_spot);
     all.extend(notes.map(|text| Limit::note("note", text)));
-    if !tally.unchecked.is_empty() {
-        let options = unchecked::options(&tally.unchecked, &scenario.checks);
-        let limit = Limit::warning(unchecked::LABEL, unchecked::text(&tally.unchecked, tally.runs));
-        all.push(Limit { rows: vec![Content::Command.row(unchecked::TO_CHECK, options)], ..limit });
-    }
+    all.extend((!tally.unchecked.is_empty()).then(|| unchecked_properties(scenario, company)));
     all
+}
+
+/// Names what the settings have turned off, and what checks it. That is a warning unless other runs have checked it.
+fn unchecked_properties(scenario: &ScenarioResults, company: Company) -> Limit {
+    let tally = &scenario.tally;
+    let mut advice = unchecked::options(&tally.unchecked, &scenario.checks);
+    // The other scenarios may not have these properties.
+    if company == Company::AmongOthers {
+        let mut words = vec!["seedstorm", "gate", &scenario.file];
+        words.extend(scenario.bug.iter().flat_map(|bug| ["--bug", bug]));
+        let kept = scenario.set.iter().filter(|setting| !unchecked::replaces(&tally.unchecked, setting));
+        words.extend(kept.flat_map(|setting| ["--set", setting]));
+        advice = format!("{} {advice}", shlex::try_join(words).unwrap_or_default());
+    }
+    let is_never_checked = tally.unchecked.values().any(|unchecked| unchecked.runs == tally.runs);
+    Limit {
+        severity: if is_never_checked { Severity::Warning } else { Severity::Note },
+        label: unchecked::LABEL,
+        text: unchecked::text(&tally.unchecked, tally.runs),
+        rows: vec![Content::Command.row(unchecked::TO_CHECK, advice)],
+    }
 }
 
 /// A warning, and the runs that had it.

@@ -7,7 +7,7 @@ use std::iter;
 use super::{application_selection, longest_axis};
 use crate::report::chart::Body;
 use crate::report::sweep::flat_curves::Curve;
-use crate::report::sweep::notes::is_absent_harm;
+use crate::report::sweep::notes::{has_only_delays, is_absent_harm};
 use crate::report::sweep::page::RenderedChart;
 use crate::settings::path_of;
 use crate::sweep::axis::{Axis, Unit};
@@ -73,6 +73,8 @@ const BLOCKING: [&str; 2] = ["blocked_time.p50", "blocked_until_restart"];
 const LOSSES: [&str; 3] = ["lost_per_1000_crashes", "longest_loss.p90", "deleted_reads"];
 
 const AVAILABILITY: &str = "availability";
+
+const USUAL_LATENCY: &str = "latency.p50";
 
 const UPTIME: &str = "served_time_share";
 
@@ -268,6 +270,11 @@ fn headlines_along(results: &Results, axes: &[usize]) -> Vec<String> {
     {
         own.retain(|figure| curve(figure) == Curve::Flat);
         own.insert(0, figure);
+    }
+    // If nothing fails, the question is what an operation usually costs. Its slowest ones wait for the first leader.
+    if has_only_delays(design) && known.iter().any(|figure| figure == USUAL_LATENCY) {
+        let moving = own.iter().take_while(|figure| curve(figure) == Curve::Moving).count();
+        own.insert(moving.min(1), USUAL_LATENCY.to_owned());
     }
     own
 }
