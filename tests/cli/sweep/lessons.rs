@@ -143,9 +143,16 @@ fn what_the_runs_do_not_show_is_said() {
 #[test]
 fn the_options_that_a_note_advises_can_be_added_to_the_command() {
     let recovery = "--vary crashes=0,30 --set run_for=2s --metric recovery.p50";
-    let protocols = ["multi_paxos", "primary_backup", "paxos", "2pc", "heartbeat"];
-    let others =
-        ["raft --vary nodes=3,5", "heartbeat --vary nodes=3,5", "2pc --vary nodes=3,5", "rumor --vary loss=0%,9%"];
+    let protocols =
+        ["multi_paxos", "primary_backup", "paxos", "2pc", "heartbeat", "service", "checkpoint", "rumor", "2pc raft"];
+    let others = [
+        "raft --vary nodes=3,5",
+        "heartbeat --vary nodes=3,5",
+        "2pc --vary nodes=3,5",
+        "rumor --vary loss=0%,9%",
+        "ring --vary nodes=5,6",
+        "2pc --vary delay=0ms,50ms",
+    ];
     for args in protocols.map(|protocol| format!("{protocol} {recovery}")).into_iter().chain(others.map(String::from)) {
         let (lab, args) = (Sandbox::new(), format!("{args} --seeds 1 --out out"));
         let first = report(&lab, &args);
@@ -169,4 +176,61 @@ fn a_page_has_one_name_for_each_protocol() {
         prose.contains("<td>Two-phase commit") && !prose.contains("2pc") && !prose.contains("two_phase"),
         "{prose}"
     );
+}
+
+#[test]
+fn without_failures_the_median_latency_shows_the_round_trips() {
+    let (results, text, _) = swept("2pc 3pc --vary delay=0ms,5ms --seeds 2");
+    let added = |cell| figure(&results, cell + 1, "latency.p50").value - figure(&results, cell, "latency.p50").value;
+    assert!(text.contains("latency, p50") && added(2) > added(0) + 0.005, "{text}");
+}
+
+#[test]
+fn a_collapse_under_long_delays_is_explained() {
+    let (_, text, _) = swept("heartbeat --vary delay=0ms,500ms --seeds 1");
+    assert!(text.contains("add --set timeout=2s --force") && text.contains("(300ms by default)"), "{text}");
+    let (_, text, _) = swept("raft --vary network.latency=5ms,200ms --seeds 1");
+    assert!(text.contains("all violations are of liveness"), "{text}");
+}
+
+#[test]
+fn the_notes_on_variants_state_the_defaults() {
+    let defaults = [
+        ("heartbeat", "/detector/passive/shift", json!("300ms")),
+        ("primary_backup", "/replication", json!("synchronous")),
+        ("raft", "/pre_vote", json!(true)),
+        ("ring", "/copies", json!(3)),
+        ("ring", "/read", json!(2)),
+        ("ring", "/write", json!(2)),
+        ("two_phase", "/cooperative", json!(true)),
+    ];
+    for (protocol, setting, value) in defaults {
+        let run = Sandbox::new().run(&["run", &format!("{protocol}/start"), "--set", "run_for=1s", "--json"]).json();
+        assert_eq!(run["params"].pointer(setting), Some(&value), "{protocol}");
+    }
+}
+
+#[test]
+fn compared_protocols_get_the_same_conditions_in_any_order() {
+    let scenarios = |protocols: &str| {
+        let (results, ..) = swept(&format!("{protocols} --vary nodes=3,5 --set crashes=60 --seeds 1"));
+        [0, 2].map(|cell| results.header.design.scenario(cell).unwrap().value().clone())
+    };
+    let ([raft, commit], [other_commit, other_raft]) = (scenarios("raft 2pc"), scenarios("2pc raft"));
+    assert_eq!((&raft["faults"], &commit["faults"]), (&other_raft["faults"], &other_commit["faults"]));
+    assert_eq!(raft["run_for"], commit["run_for"]);
+}
+
+#[test]
+fn a_ring_that_was_begun_without_its_stale_reads_is_measured_again() {
+    let (lab, args) = (Sandbox::new(), "ring --vary crashes=0,30 --seeds 1");
+    let first = report(&lab, &format!("{args} --out new"));
+    let mut header = lab.json("new/cells.json");
+    header.as_object_mut().unwrap().retain(|field, _| field != "cells" && field != "metrics");
+    header["metrics_edition"] = 1.into();
+    std::fs::create_dir_all(lab.path("begun/.sweep")).unwrap();
+    lab.write("begun/.sweep/sweep.json", &header.to_string());
+    let said = lab.run(&[&["sweep"], &args.split(' ').collect::<Vec<_>>()[..], &["--out", "begun"]].concat());
+    assert!(said.code == 0 && said.err.contains("did not measure the stale reads"), "{}", said.err);
+    assert_eq!(lab.json("begun/cells.json")["cells"], first["cells"]);
 }

@@ -64,9 +64,9 @@ pub fn protocol_name(word: &str) -> &str {
         "heartbeats" => "heartbeat",
         "multi_paxos" | "multipaxos" => "multi_paxos",
         "primary_backup" => "primary_backup",
-        "paxos" => "paxos",
-        "raft" => "raft",
-        _ => word,
+        lower => {
+            ["heartbeat", "paxos", "raft", "ring", "rumor"].into_iter().find(|name| *name == lower).unwrap_or(word)
+        }
     }
 }
 

@@ -22,7 +22,7 @@ use crate::sweep::axis::Axis;
 use crate::sweep::baseline::{self, Comparison, Tolerance};
 use crate::sweep::cell::Cell;
 use crate::sweep::engine::{self, SweepError, SweepJob, SweepOutcome, measure_run};
-use crate::sweep::journal::{CELLS, ExistingResults, FinishedCell, Journal, was_begun_with_other_metrics};
+use crate::sweep::journal::{CELLS, ExistingResults, FinishedCell, Journal, begun_with_other_metrics};
 use crate::sweep::precision::{PrecisionTarget, Width};
 use crate::sweep::results::EARLIER_METRICS;
 use crate::sweep::{Design, Header, Results, metrics};
@@ -136,14 +136,14 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     args.check_conditions(&header, cells, runners)?;
     args.check_names(&header, runners, before.as_ref(), &tolerance)?;
     note_given_up(&header.design, cells, runners, console);
-    let starts_again =
-        !args.force && header.design.application.is_none() && was_begun_with_other_metrics(&folder, &header);
-    if starts_again {
-        let why = format!("{EARLIER_METRICS}, and one chart must not mix both kinds");
+    let may_resume = !args.force && header.design.application.is_none();
+    let correction = if may_resume { begun_with_other_metrics(&folder, &header) } else { None };
+    if let Some(correction) = correction {
+        let why = format!("{correction}, and one chart must not mix both kinds");
         console.print_note(&format!("{}: the same runs are measured again from the start: {why}", folder.display()));
     }
     let (mut journal, found) =
-        Journal::open(&folder, &header, args.force || starts_again).map_err(sweep_files::journal_error)?;
+        Journal::open(&folder, &header, args.force || correction.is_some()).map_err(sweep_files::journal_error)?;
     let sweep = PreparedSweep { args, header, cells, files: &files };
     let (mut results, is_stale) = match found {
         ExistingResults::Whole(found) => sweep.reuse_results(*found, console)?,
@@ -236,8 +236,10 @@ impl PreparedSweep<'_> {
         console.print_note(&format!("{folder}: this sweep is already complete; only its charts are drawn again"));
         let program = self.header.other_program(&found.header);
         if let Some(program) = &program {
-            let is_corrected = self.header.corrects(&found.header) && found.header.design.application.is_none();
-            let why = if is_corrected { format!(", and {EARLIER_METRICS}") } else { String::new() };
+            let why = match self.header.corrects(&found.header) {
+                Some(correction) if found.header.design.application.is_none() => format!(", and {correction}"),
+                _ => String::new(),
+            };
             console.print_note(&format!("{folder}: {program} measured it{why}; use --force to measure it again"));
         }
         if let Some(cell) = changed {

@@ -29,7 +29,9 @@ pub(crate) struct PlainScenario {
 /// What to use in place of a built-in scenario that does not suit the faults of these changes.
 pub(crate) fn plain_scenario(document: &Document, changes: &Changes<'_>) -> Option<PlainScenario> {
     let named = named_kinds(changes);
-    if named.is_empty() && changes.iter().all(|(name, _)| path_of(name) != PlainFault::Loss.path()) {
+    // To turn a fault off is not to ask for it.
+    let is_wanted = random_faults(document.value()).iter().any(|kind| named.contains(kind));
+    if !is_wanted && changes.iter().all(|(name, _)| path_of(name) != PlainFault::Loss.path()) {
         return None;
     }
     let (name, _) = shipped::scenario(Path::new(document.file()?))?;

@@ -228,7 +228,11 @@ pub(crate) fn corrected_metrics<'a>(now: &Results, before: &'a Results) -> Vec<&
     let figures = before.figures();
     let has_value = |name: &&str| figures.iter().any(|figure| metric_of(figure) == *name);
     let names = before.metrics.iter().filter(|metric| metric.about != REPORTED).map(|metric| metric.name.as_str());
-    names.filter(|_| now.header.corrects(&before.header)).filter(is_corrected).filter(has_value).collect()
+    names
+        .filter(|_| before.header.metrics_edition == 0 && now.header.metrics_edition > 0)
+        .filter(is_corrected)
+        .filter(has_value)
+        .collect()
 }
 
 /// The number of figures of the [corrected metrics](corrected_metrics) in a baseline.

@@ -176,7 +176,8 @@ fn fit_length(scenario: &mut Value, needs: &Needs<'_>, has_crashes: bool, repair
     let is_given = |path: &'static str| values(path).next().is_some();
     let mut run_for = USUAL_RUN;
     let has_own_load = ["workload", "workload.ops", "workload.every"].into_iter().any(is_given);
-    if has_transfers(scenario) && has_crashes && !has_own_load {
+    // Other protocols would be compared with runs of another length.
+    if needs.only_commits && has_crashes && !has_own_load {
         let given = values("run_for").filter_map(|value| json::from_value::<Span>(value).ok()).min();
         // The load keeps its rate, at which retries do not overload the clients.
         let gap = Span(USUAL_RUN.0 / TRANSFERS);

@@ -74,13 +74,31 @@ impl Design {
         varied.flat_map(Axis::paths).any(|path| path.split('.').next() == Some("nodes"))
     }
 
-    /// Gives the nodes of a cell the crash rate that they have in a cluster of the scenario's own size, and says so.
+    /// The number of crashing nodes for which the rate of a cell is stated: that of the scenario, or of the largest one
+    /// if several protocols are compared.
+    pub(crate) fn size_of_crash_rate(&self, cell: &Value) -> Option<u64> {
+        let scenarios = self.scenarios.values().chain([&self.scenario]);
+        scenarios.filter_map(|scenario| crashing_nodes(scenario, &cell["faults"]["crash"]["who"])).max()
+    }
+
+    /// The scenario of the last cell, which has the most faults if the axes grow. It is null if that cell is invalid.
+    pub(crate) fn last_scenario(&self) -> Value {
+        let last = self.cells().and_then(|cells| self.scenario(cells.checked_sub(1)?).ok());
+        last.map(|document| document.value().clone()).unwrap_or_default()
+    }
+
+    /// Returns whether nodes crash at random in some cell.
+    pub(crate) fn has_crashes(&self) -> bool {
+        self.some_scenarios().flatten().any(|scenario| settings::random_faults(&scenario).contains(&"crash"))
+    }
+
+    /// Gives the nodes of a cell the crash rate that they have in a cluster of that size, and says so.
     pub(super) fn scale_crashes(&self, cell: &mut Value) -> Option<String> {
         let crash = &cell["faults"]["crash"];
         if crash["per"] != "spread" {
             return None;
         }
-        let [usual, own] = [&self.scenario, &*cell].map(|scenario| crashing_nodes(scenario, &crash["who"]));
+        let (usual, own) = (self.size_of_crash_rate(cell), crashing_nodes(cell, &crash["who"]));
         let (usual, every) = (usual?, json::from_value::<Span>(&crash["every"]).ok()?);
         let scaled = (u128::from(every.0) * u128::from(usual)).checked_div(own?.into())?;
         if own != Some(usual) {

@@ -177,10 +177,10 @@ pub(crate) fn stored_header(folder: &Path) -> Option<Header> {
     begun.or_else(|| Some(Results::load(&folder.join(CELLS)).ok()?.header))
 }
 
-/// Returns whether this sweep was begun in this directory by a version whose figures have been corrected since.
-pub(crate) fn was_begun_with_other_metrics(folder: &Path, header: &Header) -> bool {
-    let begun = load_header(&folder.join(PROGRESS_DIR).join("sweep.json")).ok().flatten();
-    begun.is_some_and(|begun| header.corrects(&begun) && header.other_sweep(&begun).is_none())
+/// Says what was wrong, if this sweep was begun in this directory by a version whose figures have been corrected since.
+pub(crate) fn begun_with_other_metrics(folder: &Path, header: &Header) -> Option<&'static str> {
+    let begun = load_header(&folder.join(PROGRESS_DIR).join("sweep.json")).ok()??;
+    if header.other_sweep(&begun).is_none() { header.corrects(&begun) } else { None }
 }
 
 /// Returns the header of the sweep that was started there, if any.

@@ -50,8 +50,11 @@ pub struct Header {
     pub design: Design,
 }
 
-/// The edition of the metrics that this program measures. Edition 1 leaves out the start-up and the liveness phase.
-const METRICS_EDITION: u32 = 1;
+/// The edition of the metrics that this program measures in a sweep. Edition 1 leaves out the start-up and the liveness
+/// phase. Edition 2 concerns only runs of the ring that have such a phase.
+fn metrics_edition(design: &Design) -> u32 {
+    if design.protocols().contains("ring") && design.scenario["settle"] != "0s" { 2 } else { 1 }
+}
 
 /// What the reader of results from before edition 1 should know.
 pub(crate) const EARLIER_METRICS: &str = "version 0.6 included the start-up and the liveness phase in some figures";
@@ -64,7 +67,7 @@ impl Header {
             seedstorm: FORMAT,
             version: env!("CARGO_PKG_VERSION").to_owned(),
             revision: revision(),
-            metrics_edition: METRICS_EDITION,
+            metrics_edition: metrics_edition(&design),
             command,
             shard: shard.map(|shard| shard.to_string()),
             design,
@@ -85,9 +88,13 @@ impl Header {
         is_other.then(|| format!("seedstorm {}{revision}", other.version))
     }
 
-    /// Returns whether the other header's figures have definitions that were corrected since.
-    pub(crate) fn corrects(&self, other: &Self) -> bool {
-        other.metrics_edition < self.metrics_edition
+    /// Says what was wrong with the other header's figures, if their definitions were corrected since.
+    pub(crate) fn corrects(&self, other: &Self) -> Option<&'static str> {
+        match other.metrics_edition {
+            earlier if earlier >= self.metrics_edition => None,
+            0 => Some(EARLIER_METRICS),
+            _ => Some("version 0.7 did not measure the stale reads of the ring"),
+        }
     }
 
     /// As [`differs`](Self::differs), whichever program measured the other sweep.

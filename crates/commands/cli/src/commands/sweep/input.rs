@@ -153,13 +153,20 @@ impl Args {
         if stored.vary != design.vary {
             return false;
         }
+        let note_on_crashes = |what: &str| {
+            if stored.has_crashes() {
+                note(what);
+            }
+        };
         if design.independent_crashes && !stored.independent_crashes {
             design.independent_crashes = false;
-            note("crashes keep the schedule of these results: one at a time, and often at a node's next event");
+            note_on_crashes(
+                "crashes keep the schedule of these results: one at a time, and often at a node's next event",
+            );
         }
         if design.crashes_grow_with_nodes && !stored.crashes_grow_with_nodes {
             design.crashes_grow_with_nodes = false;
-            note("crashes keep the rate of these results, which is the same for clusters of all sizes");
+            note_on_crashes("crashes keep the rate of these results, which is the same for clusters of all sizes");
         }
         let mut scaled = design.scenario.clone();
         scaled.get_mut("faults").and_then(Value::as_object_mut).and_then(|faults| faults.remove("swarm_except"));

@@ -1,8 +1,11 @@
 //! The conditions that all cells of a sweep share: what `--set` has changed, and the faults that no axis varies.
 
+use std::collections::BTreeMap;
+
 use serde_json::Value;
 
 use super::application::short_name;
+use super::words::protocol_words;
 use crate::settings::{PlainFault, REPAIR, REPAIR_PATH, fault_kind, path_of, random_faults, text_of};
 use crate::sweep::axis::Axis;
 use crate::sweep::design::{Design, is_part_of};
@@ -19,6 +22,7 @@ pub(super) fn settings(design: &Design) -> Vec<(&str, String)> {
             all.push((&axis.name, only.label.clone()));
         }
     }
+    let mut of_faults: BTreeMap<(&str, String), Vec<&str>> = BTreeMap::new();
     for scenario in scenarios(design) {
         let rates = PlainFault::ALL.map(|fault| (fault.name(), get(scenario, &format!("faults.{}", fault.name()))));
         let repair = (REPAIR, get(scenario, REPAIR_PATH).or(get(scenario, "faults.repair")));
@@ -27,11 +31,17 @@ pub(super) fn settings(design: &Design) -> Vec<(&str, String)> {
             let value = value.filter(|it| it.is_number() || it.as_str().is_some_and(|text| !text.starts_with('$')));
             if let Some(setting) = value.map(|value| (name, text_of(value)))
                 && !is_changed(design, path_of(name))
-                && !all.contains(&setting)
             {
-                all.push(setting);
+                of_faults
+                    .entry(setting)
+                    .or_default()
+                    .push(protocol_words(scenario["protocol"].as_str().unwrap_or_default()));
             }
         }
+    }
+    for ((name, value), protocols) in of_faults {
+        let is_shared = protocols.len() == scenarios(design).count();
+        all.push((name, if is_shared { value } else { format!("{value} (only {})", protocols.join(", ")) }));
     }
     all.into_iter().map(|(name, value)| (name, short_name(&value, VALUE_MAX))).collect()
 }
@@ -48,7 +58,10 @@ pub(super) fn sentences(design: &Design) -> String {
         text += &format!(" With {}.", short_name(&list, usize::MAX));
     }
     if design.crashes_grow_with_nodes {
-        text += " Each node has the same crash rate in clusters of all sizes.";
+        let size = design.size_of_crash_rate(&design.last_scenario()).unwrap_or_default();
+        text += &format!(
+            " The rate of crashes is that of {size} nodes; each node keeps its share in clusters of all sizes."
+        );
     }
     let mut kinds: Vec<&str> = scenarios(design).flat_map(other_faults).collect();
     kinds.retain(|&kind| !is_changed(design, &format!("faults.{kind}")) && !has_rate_on_axis(design, kind));

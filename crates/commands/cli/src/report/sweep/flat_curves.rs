@@ -150,7 +150,7 @@ fn varied_kind(axis: &Axis) -> Option<&str> {
 
 const CRASHES: [&str; 5] = ["crash", "kill", "power", "wipe", "damage"];
 
-fn has_loss(scenario: &Value) -> bool {
+pub(super) fn has_loss(scenario: &Value) -> bool {
     scenario["network"]["loss"].as_str().and_then(Axis::position_of).is_some_and(|loss| loss > 0.0)
 }
 
@@ -173,7 +173,11 @@ fn reason(results: &Results, figure: &str, axis: usize) -> Option<Reason> {
     let why = match reason_of_the_metric(results, (figure, curve), axis, scenario) {
         Some(why) => why.to_owned(),
         None if varied_kind(axis).is_none() && !has_faults && needs_faults => {
-            "these runs have no faults; add some, such as --set crashes=10 --force".to_owned()
+            let is_given = design.vary.iter().any(|axis| varied_kind(axis) == Some("crash"));
+            format!(
+                "these runs have no faults{}",
+                if is_given { "" } else { "; add some, such as --set crashes=10 --force" }
+            )
         }
         None if design.too_rare(axis).is_some() => "the faults may be too rare for such runs".to_owned(),
         // A timeout has an effect only if something fails.
@@ -219,7 +223,10 @@ fn reason_of_the_metric(
         }
         "mistakes" if is_of_crashes => "it counts wrong suspicions, and a crashed node is suspected rightly",
         "mistakes" if !has_loss(scenario) && kinds.iter().all(|kind| CRASHES.contains(kind)) => {
-            "no heartbeat is lost or late; add a fault, such as --set loss=20% --force"
+            match results.header.design.vary.iter().any(|axis| varied_kind(axis) == Some("loss")) {
+                true => "no heartbeat is lost or late",
+                false => "no heartbeat is lost or late; add a fault, such as --set loss=20% --force",
+            }
         }
         "decision_time" if is_of_crashes || varied == Some("partition") => {
             "the one decision of a run needs only a majority, and is over before most faults begin"

@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use super::application::occurs;
 use super::charts::figure_words;
+use super::flat_curves::has_loss;
 use super::meaning::{LIVENESS_CHECK, has_liveness_check, meaning};
 use super::page::listed;
 use super::{flat_curves, promises, variants};
@@ -17,8 +18,13 @@ use crate::sweep::design::{Design, is_part_of};
 use crate::sweep::results::Results;
 use crate::sweep::sample::{RECOVERY, metric_of};
 use seedstorm_application::spec::PROTOCOL;
+use seedstorm_base::distribution::Distribution;
+use seedstorm_base::json;
 use seedstorm_base::time::Span;
 use seedstorm_campaign::campaign::CONVERGENCE;
+
+/// With its default timeout, three-phase commit decides without its coordinator in about half of this time.
+const SHORT_REPAIR: Span = Span::ms(400);
 
 /// The figures that count what a protocol gets wrong if its settings weaken a guarantee, each with what that takes.
 const HARMS: [(&str, &str); 3] = [
@@ -89,13 +95,12 @@ fn scarce_figures(results: &Results, shown: &[String]) -> Option<String> {
 /// Says where a scenario differs from what its protocol's name suggests, as far as that bears on the axes.
 fn limits_of_the_scenario(design: &Design) -> Vec<String> {
     let (protocols, mut notes) = (design.protocols(), Vec::new());
-    let last = design.cells().and_then(|cells| design.scenario(cells.checked_sub(1)?).ok());
-    let last = last.as_ref().map_or(&Value::Null, |document| document.value());
+    let last = design.last_scenario();
     let changes = |path: &str| design.vary.iter().flat_map(Axis::paths).any(|changed| changed == path);
     if protocols.contains("paxos") {
         notes
             .push("paxos decides only once, and later operations just read that value, so only the decision time shows its two \
-             phases; multi_paxos keeps a log, as raft does".into());
+             phases, and latency and messages per operation do not; multi_paxos keeps a log, as raft does".into());
     }
     if protocols.contains("heartbeat") && design.varies_nodes() {
         notes.push("idle traffic is what one node sends; multiply it by the nodes for the whole cluster".into());
@@ -111,6 +116,14 @@ fn limits_of_the_scenario(design: &Design) -> Vec<String> {
         notes.push(
             "a transfer involves at most three participants, however many there are; --set workload.payees=20 --set \
              workload.amount=1 --force lets it involve more"
+                .into(),
+        );
+    }
+    let repair = json::from_value::<Distribution>(&last["faults"]["crash"]["down"]).ok();
+    if protocols.contains("three_phase") && repair.is_some_and(|repair| repair.upper() < SHORT_REPAIR) {
+        notes.push(
+            "a coordinator that is back within a few timeouts blocks both commit protocols alike; three-phase commit \
+             gains only if repairs take longer"
                 .into(),
         );
     }
@@ -157,13 +170,21 @@ fn what_recovery_measures(results: &Results) -> Option<String> {
     if !design.names_metric(RECOVERY) || !has_liveness_check(design) {
         return None;
     }
-    let meant = match design.scenario["protocol"].as_str()? {
+    let meant = |protocol: &String| match protocol.as_str() {
         "raft" | "multi_paxos" | "primary_backup" | "coordination" => "failover_time",
         "two_phase" | "three_phase" => "blocked_time",
         "heartbeat" => "detection_time",
+        "service" => "response_time",
+        "checkpoint" => "total_time",
+        "rumor" => "last_delay",
         _ => "outage",
     };
-    Some(format!("recovery is {LIVENESS_CHECK}; to measure the swept faults, add --metric {meant}.p50 --force"))
+    let mut metrics: BTreeSet<&str> = design.protocols().iter().map(meant).collect();
+    metrics.retain(|metric| !design.names_metric(metric));
+    let options: String = metrics.iter().map(|metric| format!(" --metric {metric}.p50")).collect();
+    let advice =
+        if options.is_empty() { options } else { format!("; to measure the swept faults, add{options} --force") };
+    Some(format!("recovery is {LIVENESS_CHECK}{advice}"))
 }
 
 /// Says that a weakened guarantee is not safe only because no run shows its harm.
@@ -183,9 +204,9 @@ fn unseen_harms(results: &Results) -> Vec<String> {
 /// The same for three-phase commit, whose assumptions do not hold on an unreliable network.
 fn unseen_disagreement(results: &Results) -> Option<String> {
     let design = &results.header.design;
-    let is_of_network = |path: &str| path_of(path) == "network.loss" || is_part_of(path_of(path), "faults.partition");
-    let is_at_risk =
-        design.protocols().contains("three_phase") && design.vary.iter().flat_map(Axis::paths).any(is_of_network);
+    let last = design.last_scenario();
+    let is_unreliable = has_loss(&last) || random_faults(&last).contains(&"partition");
+    let is_at_risk = design.protocols().contains("three_phase") && (is_unreliable || design.has_turns());
     let note = "no run has violated agreement, but three-phase commit does not guarantee it under partitions or \
         message loss; more seeds may show that";
     (is_at_risk && results.cells.iter().all(|cell| cell.broke.is_empty())).then(|| note.to_owned())

@@ -272,7 +272,11 @@ fn headlines_along(results: &Results, axes: &[usize]) -> Vec<String> {
         own.insert(0, figure);
     }
     // If nothing fails, the question is what an operation usually costs. Its slowest ones wait for the first leader.
-    if has_only_delays(design) && known.iter().any(|figure| figure == USUAL_LATENCY) {
+    // The operations of Paxos only read its one decision.
+    if has_only_delays(design)
+        && !design.protocols().contains("paxos")
+        && known.iter().any(|figure| figure == USUAL_LATENCY)
+    {
         let moving = own.iter().take_while(|figure| curve(figure) == Curve::Moving).count();
         own.insert(moving.min(1), USUAL_LATENCY.to_owned());
     }
