@@ -15,6 +15,8 @@
 //! outcome. At [read uncommitted](Level::ReadUncommitted), a read proves no commit, and may contain elements that are
 //! rolled back later. The order of real time matters only for [strict serializability](Level::StrictSerializable).
 
+mod rollback;
+
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -188,41 +190,13 @@ pub fn list_append_at(operations: &[Operation], level: Level) -> Result<ListAppe
         result = check_lists(operations, &order_of_time(operations))?;
     }
     if level == Level::ReadUncommitted && !result.anomalies.is_empty() {
-        // A rollback takes elements out of a list, so only those of committed transactions have a version order.
-        let is_about_order = |anomaly: &Anomaly| ["G0", LocalAnomaly::IncompatibleOrder.name()].contains(&anomaly.name);
-        let committed = check_lists(&without_dirty_elements(operations)?, &[])?;
-        result.anomalies.retain(|anomaly| !is_about_order(anomaly));
-        result.anomalies.extend(committed.anomalies.into_iter().filter(is_about_order));
-        result.is_whole = committed.is_whole;
+        rollback::allow_rollbacks(operations, &mut result)?;
     }
     if level != Level::Serializable && !result.anomalies.is_empty() {
         result.anomalies.extend(lost_update(operations)?);
     }
     result.anomalies.retain(|anomaly| level.forbids(anomaly.name));
     Ok(result)
-}
-
-/// Takes out of all reads the elements of transactions that failed or have an unknown outcome.
-fn without_dirty_elements(operations: &[Operation]) -> Result<Vec<Operation>, ReadError> {
-    let mut dirty: BTreeSet<(&Value, &Value)> = BTreeSet::new();
-    for operation in operations.iter().filter(|operation| operation.returned.is_none()) {
-        for micro in micros(operation)? {
-            if let MicroOp::Append(key, element) = micro {
-                dirty.insert((key, element));
-            }
-        }
-    }
-    let mut operations = operations.to_vec();
-    for operation in &mut operations {
-        let Value::List(steps) = &mut operation.output else { continue };
-        for step in steps.iter_mut().filter(|step| matches!(micro(step, true), Some(MicroOp::Read(..)))) {
-            let Value::List(parts) = step else { continue };
-            if let [_, key, Value::List(list)] = parts.as_mut_slice() {
-                list.retain(|element| !dirty.contains(&(key, element)));
-            }
-        }
-    }
-    Ok(operations)
 }
 
 fn check_lists(operations: &[Operation], earlier: &[[usize; 2]]) -> Result<ListAppendResult, ReadError> {

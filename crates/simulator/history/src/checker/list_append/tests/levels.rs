@@ -272,3 +272,54 @@ fn uncommitted_reads_may_contain_elements_that_are_rolled_back() {
     assert_eq!(with_dirty_element(&[("ok", "[:r x [1 9 9]]")]), ["duplicate-elements"]);
     assert_eq!(with_dirty_element(&[("ok", "[:r x [1 7]]")]), ["garbage-read"]);
 }
+
+#[test]
+fn a_rollback_does_not_reorder_elements() {
+    let sentences = |appends: &[Line<'_>], reads: &[&str]| {
+        let reads: Vec<String> = reads.iter().map(|list| format!("[:r x [{list}]]")).collect();
+        let lines: Vec<Line<'_>> = appends.iter().copied().chain(reads.iter().map(|read| ("ok", &**read))).collect();
+        let anomalies = list_append_at(&operations(&edn(&lines)), Level::ReadUncommitted).unwrap().anomalies;
+        assert!(anomalies.iter().all(|anomaly| anomaly.name == "incompatible-order"), "{anomalies:?}");
+        anomalies.into_iter().flat_map(|anomaly| anomaly.sentences).collect::<Vec<_>>().join("; ").replace('"', "")
+    };
+    for end in ["fail", "info", "none"] {
+        let dirty = [(end, "[:append x 1]"), (end, "[:append x 2]"), (end, "[:append x 3]")];
+        let mixed = [dirty[0], ("ok", "[:append x 2]"), dirty[2]];
+        for appends in [&dirty, &mixed] {
+            assert_eq!(sentences(appends, &["1 2", "2 1"]), "T4 read 1 before 2 in x; T5 read 2 before 1 in x");
+            assert_eq!(sentences(appends, &["1", "1 2 3", "2 3", "1 2", "2", ""]), "");
+        }
+        assert_eq!(sentences(&dirty, &["1 2 3", "3 1"]), "T4 read 1 before 3 in x; T5 read 3 before 1 in x");
+        assert_eq!(
+            sentences(&dirty, &["1 2", "2 3", "3 1"]),
+            "T4 read 1 before 2 in x; T5 read 2 before 3 in x; T6 read 3 before 1 in x"
+        );
+        assert_eq!(sentences(&dirty, &["1", "2 1"]), "");
+        assert_eq!(sentences(&mixed, &["1", "2 1"]), "T4 read 1 in x without the committed 2; T5 read 2 before 1 in x");
+        assert_eq!(
+            sentences(&[(end, "[:append x 1] [:append x 2]")], &["2 1"]),
+            "T1 appended 1 to x before 2; T2 read 2 before 1 in x"
+        );
+    }
+}
+
+#[test]
+fn a_list_with_rollbacks_is_read_uncommitted() {
+    let mut rng = RngKey::new(Seed(9)).stream();
+    for _ in 0..300 {
+        // Each element, and whether it is committed.
+        let mut list: Vec<(u32, bool)> = Vec::new();
+        let mut lines = Vec::new();
+        for element in 0..12 {
+            let end = ["ok", "fail", "info"][rng.below(3) as usize];
+            lines.push((end, format!("[:append x {element}]")));
+            list.push((element, end == "ok"));
+            list.retain(|&(_, is_committed)| is_committed || rng.below(3) > 0);
+            let seen: Vec<String> = list.iter().map(|(element, _)| element.to_string()).collect();
+            lines.push(("ok", format!("[:r x [{}]]", seen.join(" "))));
+        }
+        let lines: Vec<Line<'_>> = lines.iter().map(|(end, steps)| (*end, &**steps)).collect();
+        let result = list_append_at(&operations(&edn(&lines)), Level::ReadUncommitted).unwrap();
+        assert_eq!(result.anomalies, [], "{lines:?}");
+    }
+}
