@@ -29,9 +29,11 @@
 //! - **Unobserved calls** are left out, such as a write of a value that no read returned and no `cas` expected.
 //! - **On demand**: the other calls with an unknown outcome are tried only directly before a call that needs them
 //!   ([`Model::may_prepare`]).
-//! - If that gives no verdict quickly, two searches take turns. One looks ahead, to save these calls for the results
-//!   that nothing else explains. In the other, each of them may take effect any number of times. So it need not track
-//!   which are left, and if even it finds no order, there is none.
+//! - If that gives no verdict quickly, three searches take turns with equal effort. The first looks ahead, to save
+//!   these calls for the results that nothing else explains. The second is not pruned, because pruning also changes
+//!   the order of the search, which is sometimes worse. In the third, each of these calls may take effect any number of
+//!   times. So it need not track which are left, and if even it finds no order, there is none. It is left out if
+//!   repeated calls would build ever larger states ([`Model::grows_state`]).
 //!
 //! There are three verdicts. Reaching a limit is never reported as one of the other two.
 
@@ -41,7 +43,7 @@ pub mod models;
 mod search;
 
 use std::hash::Hash;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 pub(crate) use intern::Interner;
 use search::{Search, Strategy};
@@ -102,6 +104,11 @@ pub trait Model {
         true
     }
 
+    /// Whether each repetition of this operation makes the state take more memory, as an append does.
+    fn grows_state(&self, _op: &Self::Op) -> bool {
+        false
+    }
+
     /// Approximate heap size of a state in bytes, which counts towards [`Limits::bytes`].
     fn heap_bytes(&self, _state: &Self::State) -> usize {
         0
@@ -138,6 +145,12 @@ pub struct Limits<'a> {
     pub bytes: usize,
     /// The search ends once this is set.
     pub stop: Option<&'a AtomicBool>,
+}
+
+impl Limits<'_> {
+    fn is_stopped(&self) -> bool {
+        self.stop.is_some_and(|stop| stop.load(Ordering::Relaxed))
+    }
 }
 
 impl Default for Limits<'_> {
@@ -234,50 +247,59 @@ fn decide<M: Model>(
     unobserved: Option<&Unobserved>,
     limits: Limits<'_>,
 ) -> (Verdict, Vec<usize>, SearchStats) {
-    let mut search = Search::new(model, calls, unobserved, Strategy::Direct);
+    let mut direct = Search::new(model, calls, unobserved, Strategy::Direct);
     let mut steps = limits.steps;
     if unobserved.is_some() {
         steps = steps.min(DIRECT_STEPS[0] + DIRECT_STEPS[1] * calls.len() as u64);
     }
-    let mut verdict = search.run(Limits { steps, ..limits });
-    let mut cost = search.cost();
-    if verdict == Verdict::Unknown && unobserved.is_some() && !search.is_limit_reached(limits) {
-        search = Search::new(model, calls, unobserved, Strategy::LookAhead);
-        let relaxed = Search::new(model, calls, unobserved, Strategy::Relaxed);
-        verdict = take_turns(&mut search, relaxed, limits, &mut cost);
+    let verdict = direct.run(Limits { steps, ..limits });
+    let cost = direct.cost();
+    if verdict != Verdict::Unknown || unobserved.is_none() || direct.is_limit_reached(limits) {
+        let order = if verdict == Verdict::Linearizable { direct.order() } else { Vec::new() };
+        return (verdict, order, cost);
     }
-    let order = if verdict == Verdict::Linearizable { search.order() } else { Vec::new() };
-    (verdict, order, cost)
+    let may_grow = direct.has_growing_open_call();
+    drop(direct);
+    let mut searches = vec![
+        Search::new(model, calls, unobserved, Strategy::LookAhead),
+        Search::new(model, calls, None, Strategy::Direct),
+    ];
+    if !may_grow {
+        searches.push(Search::new(model, calls, unobserved, Strategy::Relaxed));
+    }
+    take_turns(searches, limits, cost)
 }
 
-/// Runs both searches in turns of growing length, and adds their effort to `cost`.
+/// Always continues the search that has had the least effort, until one has a verdict. A relaxed search must be the
+/// last in the list. `cost` is the effort so far.
 fn take_turns<M: Model>(
-    exact: &mut Search<'_, M>,
-    mut relaxed: Search<'_, M>,
+    mut searches: Vec<Search<'_, M>>,
     limits: Limits<'_>,
-    cost: &mut SearchStats,
-) -> Verdict {
-    // The relaxed search does not end if its states can grow without bounds, so it gets only a part of the memory.
-    let relaxed_bytes = limits.bytes / 4;
-    loop {
-        let (turn, bytes) = (cost.steps / 2, limits.bytes.saturating_sub(relaxed.cost().bytes));
-        let verdict = exact.resume(turn, Limits { bytes, ..limits }, cost);
-        if verdict != Verdict::Unknown || cost.steps >= limits.steps {
-            return verdict;
-        }
-        if exact.is_limit_reached(Limits { bytes, ..limits }) {
-            break;
-        }
-        match relaxed.resume(turn, Limits { bytes: relaxed_bytes, ..limits }, cost) {
-            Verdict::Illegal(Counterexample { call, .. }) => {
-                return Verdict::Illegal(Counterexample { call, orders: exact.longest_orders() });
+    mut cost: SearchStats,
+) -> (Verdict, Vec<usize>, SearchStats) {
+    while searches.first().is_some_and(|search| !search.is_relaxed()) && cost.steps < limits.steps {
+        let turn = (0..searches.len()).min_by_key(|&turn| searches[turn].effort()).unwrap_or(0);
+        let verdict = searches[turn].take_turn(&mut cost);
+        let bytes = searches.iter().map(Search::bytes).sum();
+        cost.bytes = cost.bytes.max(bytes);
+        match verdict {
+            Verdict::Linearizable if searches[turn].is_relaxed() => drop(searches.remove(turn)),
+            Verdict::Linearizable => return (verdict, searches[turn].order(), cost),
+            Verdict::Illegal(mut found) => {
+                if searches[turn].is_relaxed() {
+                    found.orders = searches[0].longest_orders();
+                }
+                return (Verdict::Illegal(found), Vec::new(), cost);
             }
-            Verdict::Unknown if relaxed.cost().bytes <= relaxed_bytes => {}
-            Verdict::Unknown | Verdict::Linearizable => break,
+            Verdict::Unknown if limits.is_stopped() => break,
+            Verdict::Unknown if bytes > limits.bytes => {
+                let largest = (0..searches.len()).max_by_key(|&other| searches[other].bytes()).unwrap_or(0);
+                searches.remove(largest);
+            }
+            Verdict::Unknown => {}
         }
     }
-    drop(relaxed);
-    exact.resume(u64::MAX, limits, cost)
+    (Verdict::Unknown, Vec::new(), cost)
 }
 
 #[cfg(test)]

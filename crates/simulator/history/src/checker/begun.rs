@@ -126,6 +126,10 @@ impl<M: Model> Model for Begun<M> {
         self.0.may_prepare(state, unknown, next)
     }
 
+    fn grows_state(&self, op: &M::Op) -> bool {
+        self.0.grows_state(op)
+    }
+
     fn heap_bytes(&self, state: &M::State) -> usize {
         self.0.heap_bytes(state)
     }

@@ -93,6 +93,10 @@ impl<M: Model> Model for Probe<'_, M> {
         }
     }
 
+    fn grows_state(&self, op: &Self::Op) -> bool {
+        matches!(op, Probed::Op(op) if self.0.grows_state(op))
+    }
+
     fn heap_bytes(&self, state: &M::State) -> usize {
         self.0.heap_bytes(state)
     }

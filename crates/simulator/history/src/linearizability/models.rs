@@ -174,6 +174,10 @@ impl Model for Text {
         }
     }
 
+    fn grows_state(&self, op: &TextOp) -> bool {
+        matches!(op, TextOp::Append(_))
+    }
+
     fn heap_bytes(&self, held: &String) -> usize {
         held.capacity()
     }
@@ -423,6 +427,10 @@ impl<V: Clone + Eq + Hash> Model for Queue<V> {
             (_, QueueOp::DequeueUnknown) => true,
             (_, QueueOp::Enqueue(_)) => false,
         }
+    }
+
+    fn grows_state(&self, op: &QueueOp<V>) -> bool {
+        matches!(op, QueueOp::Enqueue(_))
     }
 
     fn heap_bytes(&self, held: &VecDeque<V>) -> usize {

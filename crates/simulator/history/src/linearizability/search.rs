@@ -5,7 +5,6 @@ mod open_calls;
 
 use std::collections::BTreeMap;
 use std::hash::Hash;
-use std::sync::atomic::Ordering;
 
 use super::entry_list::{CallSet, EntryList, NONE, RETURN};
 use super::intern::{Interner, REJECTED, TransitionCache, VisitedSet};
@@ -18,8 +17,14 @@ const UNTRIED: u32 = u32::MAX - 1;
 /// Maximum number of longest orders to return.
 const MAX_ORDERS: usize = 4;
 
-/// Number of comparisons with stored configurations that count as one step of a pruned search.
+/// Number of comparisons with stored configurations that take as long as one step.
 const COMPARISONS_PER_STEP: u64 = 4;
+
+/// Number of bytes of memory that count as much effort as one step.
+const BYTES_PER_STEP: usize = 32;
+
+/// Number of steps in one turn, if several searches take turns.
+const TURN_STEPS: u64 = 1_024;
 
 /// Number of steps between two checks of the limits.
 const LIMIT_CHECK_INTERVAL: u64 = 4_096;
@@ -67,6 +72,8 @@ pub(super) struct Search<'a, M: Model> {
     returned: u32,
     visited: VisitedSet,
     cost: SearchStats,
+    /// Time that was spent on comparisons and does not count towards [`Limits::steps`].
+    uncounted_steps: u64,
     /// The number of steps at which the limits are checked next.
     next_limit_check: u64,
     /// The position of the last return that the search has looked ahead to.
@@ -221,6 +228,7 @@ impl<'a, M: Model> Search<'a, M> {
             is_read,
             visited: VisitedSet::new(if is_relaxed { 0 } else { open_words }),
             cost: SearchStats::default(),
+            uncounted_steps: 0,
             next_limit_check: 0,
             horizon: 0,
             candidates: Vec::new(),
@@ -235,8 +243,23 @@ impl<'a, M: Model> Search<'a, M> {
         SearchStats { configurations: self.visited.len(), bytes: self.bytes(), ..self.cost }
     }
 
+    /// The time and the memory that the search has used, in steps.
+    pub(super) fn effort(&self) -> u64 {
+        self.cost.steps + self.uncounted_steps + (self.bytes() / BYTES_PER_STEP) as u64
+    }
+
+    pub(super) fn is_relaxed(&self) -> bool {
+        self.strategy == Strategy::Relaxed
+    }
+
+    /// Whether a call without a return that the search does not leave out [grows the state](Model::grows_state).
+    pub(super) fn has_growing_open_call(&self) -> bool {
+        let mut calls = self.calls.iter().zip(&self.ops);
+        calls.any(|(call, &op)| op != NONE && call.returned.is_none() && self.model.grows_state(&call.op))
+    }
+
     /// Approximate memory in bytes.
-    fn bytes(&self) -> usize {
+    pub(super) fn bytes(&self) -> usize {
         let per_call = size_of::<[u32; 12]>();
         let of_states = self.states.bytes() + self.heap + self.steps.bytes();
         let of_levels =
@@ -275,15 +298,14 @@ impl<'a, M: Model> Search<'a, M> {
         }
     }
 
-    /// Searches for at most this many more steps, and adds the effort to `total`, which `limits.steps` bounds.
-    pub(super) fn resume(&mut self, steps: u64, limits: Limits<'_>, total: &mut SearchStats) -> Verdict {
+    /// Searches for [`TURN_STEPS`] more steps, and adds the steps and configurations to `total`.
+    pub(super) fn take_turn(&mut self, total: &mut SearchStats) -> Verdict {
         let before = self.cost();
-        let steps = steps.min(limits.steps.saturating_sub(total.steps));
-        let verdict = self.run(Limits { steps: before.steps.saturating_add(steps), ..limits });
+        self.next_limit_check = before.steps + TURN_STEPS;
+        let verdict = self.run(Limits { steps: self.next_limit_check, bytes: usize::MAX, stop: None });
         let after = self.cost();
         total.steps += after.steps - before.steps;
         total.configurations += after.configurations - before.configurations;
-        total.bytes = total.bytes.max(after.bytes);
         verdict
     }
 
@@ -297,7 +319,7 @@ impl<'a, M: Model> Search<'a, M> {
         self.apply_call(call);
         // With only one candidate, this configuration was tried before only if the previous one was, so it need not be
         // looked up. In a relaxed search, the lookup also ends cycles.
-        if (self.is_choice() || self.strategy == Strategy::Relaxed) && !self.is_new(state) {
+        if (self.is_choice() || self.is_relaxed()) && !self.is_new(state) {
             return false;
         }
         let renewed_by = self.renewed_by(call, state);
@@ -362,9 +384,7 @@ impl<'a, M: Model> Search<'a, M> {
     }
 
     pub(super) fn is_limit_reached(&self, limits: Limits<'_>) -> bool {
-        self.cost.steps >= limits.steps
-            || self.bytes() > limits.bytes
-            || limits.stop.is_some_and(|stop| stop.load(Ordering::Relaxed))
+        self.cost.steps >= limits.steps || self.bytes() > limits.bytes || limits.is_stopped()
     }
 
     fn illegal(&mut self) -> Verdict {
@@ -477,7 +497,7 @@ impl<'a, M: Model> Search<'a, M> {
 
     fn apply_call(&mut self, call: u32) {
         let bit = self.bit[call as usize];
-        if bit >= self.returned && self.strategy == Strategy::Relaxed {
+        if bit >= self.returned && self.is_relaxed() {
             return;
         }
         self.done.flip(bit);
@@ -494,7 +514,7 @@ impl<'a, M: Model> Search<'a, M> {
 
     fn undo_call(&mut self, call: u32, base: u32, top: u32) {
         let bit = self.bit[call as usize];
-        if bit >= self.returned && self.strategy == Strategy::Relaxed {
+        if bit >= self.returned && self.is_relaxed() {
             return;
         }
         self.done.flip(bit);
@@ -512,9 +532,12 @@ impl<'a, M: Model> Search<'a, M> {
             self.key.extend_from_slice(&words[*base as usize / 64..(*top as usize).div_ceil(64)]);
         }
         let is_new = self.visited.insert(&self.key, &words[self.first_open()..]);
-        // A search that is stuck spends its time here, and must leave the relaxed search its turn.
+        // A search that is stuck spends its time here, and must leave the others their turns.
+        let steps = self.visited.compared / COMPARISONS_PER_STEP;
         if self.open.offer == Offer::OnDemand {
-            self.cost.steps += self.visited.compared / COMPARISONS_PER_STEP;
+            self.cost.steps += steps;
+        } else {
+            self.uncounted_steps += steps;
         }
         is_new
     }

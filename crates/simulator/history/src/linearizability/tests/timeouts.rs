@@ -211,3 +211,34 @@ fn long_histories_with_few_values_get_a_verdict_in_a_linear_number_of_steps() {
         );
     }
 }
+
+/// Checks histories that the unpruned search decides quickly, within a constant multiple of its steps and its memory.
+fn assert_as_cheap_as_unpruned<M: RandomModel>(model: &M) {
+    let mut rng = RngKey::new(Seed(8)).stream();
+    let mut hard = 0;
+    for n in 0..60 {
+        let percent = [10, 30][n % 2];
+        let calls = history((model, &|state, rng| model.draw(state, rng)), 120, percent, &mut rng);
+        let (expected, unpruned) = check_unpruned(model, &calls, Limits { steps: 20_000, ..Limits::default() });
+        if expected == Verdict::Unknown {
+            continue;
+        }
+        let steps = 20_000 + 8 * unpruned.steps;
+        let (verdict, order, cost) = find_order(model, &calls, Limits { steps, ..Limits::default() });
+        assert_eq!(verdict, Verdict::Linearizable, "{n}: {cost:?} against {unpruned:?}");
+        assert!(is_witness(model, &calls, &order), "{n}");
+        assert!(cost.bytes <= (1 << 20) + 4 * unpruned.bytes, "{n}: {cost:?} against {unpruned:?}");
+        hard += u32::from(cost.steps > 8_192);
+    }
+    assert!(hard >= 3, "only {hard} histories needed more than the first search");
+}
+
+#[test]
+fn timed_out_appends_cost_little_more_than_without_pruning() {
+    assert_as_cheap_as_unpruned(&Text);
+}
+
+#[test]
+fn timed_out_enqueues_cost_little_more_than_without_pruning() {
+    assert_as_cheap_as_unpruned(&Queue::default());
+}
