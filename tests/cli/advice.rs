@@ -27,6 +27,7 @@ const CASES: &[&str] = &[
     "frobnicate",
     "sweeps",
     "list raft",
+    "gate rumor --seeds 1",
     "list metrics",
     "list questions --protocol maelstrom",
     "list sweeps --protocol paxos",
