@@ -22,10 +22,10 @@ fn texts(list: &Value) -> Vec<&str> {
 fn two_phase_commit_blocks_until_its_coordinator_is_back_and_three_phase_commit_does_not() {
     let (results, text, charts) = swept("2pc 3pc --vary repair=1s,3s --set crashes=30 --seeds 8");
     for (cell, expected) in [1.0, 3.0, 0.2, 0.2].into_iter().enumerate() {
-        let blocked = figure(&results, cell, "blocked_time.p50");
+        let blocked = figure(&results, cell, "blocked_time.p90");
         assert!((blocked.value / expected - 1.0).abs() < 0.1, "cell {cell}: {blocked:?}");
     }
-    assert!(text.contains("protocol repair blocked") && charts.contains(&"blocked_time-p50".to_owned()), "{text}");
+    assert!(text.contains("protocol repair blocked") && charts.contains(&"blocked_time-p90".to_owned()), "{text}");
 }
 
 #[test]
@@ -233,4 +233,10 @@ fn a_ring_that_was_begun_without_its_stale_reads_is_measured_again() {
     let said = lab.run(&[&["sweep"], &args.split(' ').collect::<Vec<_>>()[..], &["--out", "begun"]].concat());
     assert!(said.code == 0 && said.err.contains("did not measure the stale reads"), "{}", said.err);
     assert_eq!(lab.json("begun/cells.json")["cells"], first["cells"]);
+}
+
+#[test]
+fn without_failures_more_nodes_show_their_messages() {
+    let (_, text, charts) = swept("2pc --vary nodes=3,9 --set workload.payees=20 --set workload.amount=1 --seeds 2");
+    assert!(text.contains("nodes messages") && charts.contains(&"messages_per_operation".to_owned()), "{text}");
 }

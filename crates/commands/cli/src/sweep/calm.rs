@@ -74,10 +74,6 @@ pub(crate) fn is_commit(protocol: &str) -> bool {
     ["two_phase", "three_phase"].contains(&protocol)
 }
 
-fn has_transfers(scenario: &Value) -> bool {
-    scenario["protocol"].as_str().is_some_and(is_commit)
-}
-
 /// What the axes of a sweep need of all its scenarios.
 struct Needs<'a> {
     changes: &'a settings::Changes<'a>,
@@ -188,7 +184,7 @@ fn fit_length(scenario: &mut Value, needs: &Needs<'_>, has_crashes: bool, repair
     if is_given("run_for") {
         None
     } else if let Some(repair) = repair.filter(is_long) {
-        Some(lengthen(scenario, repair))
+        Some(lengthen(scenario, run_for, repair))
     } else if run_for > USUAL_RUN {
         scenario["run_for"] = json!(run_for);
         Some(format!("a run lasts {run_for}, so that crashes block some transfers; --set run_for=TIME changes that"))
@@ -197,16 +193,14 @@ fn fit_length(scenario: &mut Value, needs: &Needs<'_>, has_crashes: bool, repair
     }
 }
 
-/// Makes a run long enough for this repair time, and says so.
-fn lengthen(scenario: &mut Value, repair: Span) -> String {
+/// Makes a run of this length long enough for this repair time, and says so.
+fn lengthen(scenario: &mut Value, length: Span, repair: Span) -> String {
     let needed = repair.times(REPAIRS_PER_RUN);
     let run_for = needed.min(LONGEST_RUN);
     scenario["run_for"] = json!(run_for);
-    // The load keeps its rate. A commit protocol has enough transfers already.
-    if let Some(ops) = scenario["workload"]["ops"].as_u64()
-        && !has_transfers(scenario)
-    {
-        scenario["workload"]["ops"] = ops.saturating_mul(run_for.0 / USUAL_RUN.0).into();
+    // The load keeps its rate.
+    if let Some(ops) = scenario["workload"]["ops"].as_u64() {
+        scenario["workload"]["ops"] = ops.saturating_mul(run_for.0 / length.0).into();
     }
     if needed > run_for {
         format!(

@@ -45,11 +45,11 @@ const DEFAULT_FIGURES: [(&str, u8); 28] = [
     ("time_to_leader.p50", 6),
     ("failover_time.p50", 3),
     ("leader_changes", 5),
-    ("messages_per_operation", 4),
+    (MESSAGES, 4),
     ("forced_writes_per_operation", 5),
     ("decision_time.p90", 1),
     ("blocked_until_restart", 1),
-    ("blocked_time.p50", 2),
+    ("blocked_time.p90", 2),
     ("blocked", 5),
     ("blocked_per_transaction", 3),
     ("detection_time.p50", 1),
@@ -66,8 +66,9 @@ const DEFAULT_FIGURES: [(&str, u8); 28] = [
     ("last_delay.p50", 1),
 ];
 
-/// What commit protocols lead with if their crashes vary. They commit about the same share of their transactions.
-const BLOCKING: [&str; 2] = ["blocked_time.p50", "blocked_until_restart"];
+/// What commit protocols lead with if their crashes vary. They commit about the same share of their transactions. Up
+/// to half of the waits end at once, because another participant knows the decision, so their median would jump.
+const BLOCKING: [&str; 2] = ["blocked_time.p90", "blocked_until_restart"];
 
 /// What clients lose. A figure is drawn by default if it is above zero in some cell, and then before all others.
 const LOSSES: [&str; 3] = ["lost_per_1000_crashes", "longest_loss.p90", "deleted_reads"];
@@ -75,6 +76,8 @@ const LOSSES: [&str; 3] = ["lost_per_1000_crashes", "longest_loss.p90", "deleted
 const AVAILABILITY: &str = "availability";
 
 const USUAL_LATENCY: &str = "latency.p50";
+
+const MESSAGES: &str = "messages_per_operation";
 
 const UPTIME: &str = "served_time_share";
 
@@ -279,6 +282,9 @@ fn headlines_along(results: &Results, axes: &[usize]) -> Vec<String> {
     {
         let moving = own.iter().take_while(|figure| curve(figure) == Curve::Moving).count();
         own.insert(moving.min(1), USUAL_LATENCY.to_owned());
+        if design.varies_nodes() && known.iter().any(|figure| figure == MESSAGES) {
+            own.insert(0, MESSAGES.to_owned());
+        }
     }
     own
 }
