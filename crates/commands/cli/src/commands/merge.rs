@@ -89,6 +89,12 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
             results.notes.push(note);
         }
     }
+    print_parts(&results, args.outputs.verbose, console);
+    args.outputs.report(results, console)
+}
+
+/// Prints what a gate prints before its verdict: the notes, the corpus and each scenario.
+fn print_parts(results: &Results, is_verbose: bool, console: &mut Console) {
     results.all_notes().iter().for_each(|note| console.print_note(note));
     let is_single = results.scenarios.len() == 1;
     if !results.corpus.is_empty() {
@@ -97,12 +103,11 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     for scenario in &results.scenarios {
         let (report, format) = (ScenarioReport::of(scenario), console.format());
         console.print(&if is_single || scenario.tally.suite.is_some() {
-            text::details(&report, args.outputs.verbose, format)
+            text::details(&report, is_verbose, format)
         } else {
-            text::summary(&report, args.outputs.verbose, format)
+            text::summary(&report, is_verbose, format)
         });
     }
-    args.outputs.report(results, console)
 }
 
 /// The file itself, or the results that tasks left in this directory.
