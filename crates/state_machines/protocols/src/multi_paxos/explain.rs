@@ -112,7 +112,7 @@ impl SlotProposal {
         let what = format!("{command} for slot {slot} in ballot {ballot:?}");
         match *accepted {
             Some(at) => {
-                out.event(at, &format!("{} had accepted {what}, which {proposer} had proposed", list(acceptors)))
+                out.event(at, &format!("{} had accepted {what}, which {proposer} had proposed", list(acceptors)));
             }
             None => out.event(*at, &format!("{proposer} proposed {what}")),
         }
