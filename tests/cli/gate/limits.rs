@@ -116,3 +116,10 @@ fn the_notes_of_the_command_reach_its_reports() {
         assert!(text.contains("uses the best built-in scenario for it"), "{text}");
     }
 }
+
+#[test]
+fn a_check_that_is_turned_off_has_not_held() {
+    let said =
+        gate(&Sandbox::calm(), &format!("calm.json --set settle=0s --set checks=[\"convergence\"] --seeds 1 {QUICK}"));
+    assert!(said.unwrapped().contains("convergence - turned off by settle"), "{}", said.out);
+}

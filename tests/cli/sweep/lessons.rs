@@ -151,6 +151,7 @@ fn the_options_that_a_note_advises_can_be_added_to_the_command() {
         "2pc --vary nodes=3,5",
         "rumor --vary loss=0%,9%",
         "ring --vary nodes=5,6",
+        "heartbeat --vary timeout=300ms,1s",
         "2pc --vary delay=0ms,50ms",
     ];
     for args in protocols.map(|protocol| format!("{protocol} {recovery}")).into_iter().chain(others.map(String::from)) {
@@ -191,6 +192,13 @@ fn a_collapse_under_long_delays_is_explained() {
     assert!(text.contains("add --set timeout=2s --force") && text.contains("(300ms by default)"), "{text}");
     let (_, text, _) = swept("raft --vary network.latency=5ms,200ms --seeds 1");
     assert!(text.contains("all violations are of liveness"), "{text}");
+    for protocol in ["raft", "multi_paxos", "2pc", "3pc"] {
+        let args = format!("{protocol} --vary delay=0ms,500ms --seeds 1");
+        let (_, text, _) = swept(&args);
+        let advice = text.split_once("allow; add ").unwrap().1.split_once(" --force").unwrap().0;
+        let (results, text, _) = swept(&format!("{args} {advice}"));
+        assert!(figure(&results, 1, "availability").value > 0.9, "{text}");
+    }
 }
 
 #[test]

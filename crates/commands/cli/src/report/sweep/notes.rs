@@ -144,15 +144,28 @@ fn delay_exceeds_timeouts(results: &Results) -> Option<String> {
     let delays = design.vary.iter().filter(|axis| axis.unit == Unit::Seconds && axis.paths().all(is_of_delay));
     let longest = delays.flat_map(|axis| &axis.points).map(|point| point.x).reduce(f64::max)?;
     let has_collapsed = |cell: &Cell| MAIN_SHARES.iter().filter_map(|name| cell.figure(name)).any(|it| it.value < 0.5);
-    if !has_only_delays(design) || paths().any(|path| path == TIMEOUT) || !results.cells.iter().any(has_collapsed) {
+    if !has_only_delays(design) || !results.cells.iter().any(has_collapsed) {
         return None;
     }
     // A round trip, and as much again.
-    let timeout = Span::ms((longest * 4_000.0).ceil() as u64);
-    Some(format!(
-        "in some cells, messages take longer than the timeouts allow, so the nodes give up on each other; add --set \
-         timeout={timeout} --force to see the effect of the delay alone"
-    ))
+    let (timeout, protocols) = (Span::ms((longest * 4_000.0).ceil() as u64), design.protocols());
+    // The other protocols have further timeouts.
+    let has_one_timeout = |protocol: &String| is_commit(protocol) || ["raft", "multi_paxos"].contains(&&**protocol);
+    let is_given =
+        paths().any(|path| [TIMEOUT, "workload.timeout", "run_for"].contains(&path) || path.starts_with("params."));
+    let advice = if is_given {
+        String::new()
+    } else if protocols.iter().eq(["heartbeat"]) {
+        format!("; add --set timeout={timeout} --force to allow for them")
+    } else if protocols.iter().all(has_one_timeout) {
+        let (of_clients, run_for) = (timeout.times(4), timeout.times(40).max(Span::secs(10)));
+        format!(
+            "; add --set timeout={timeout} --set workload.timeout={of_clients} --set run_for={run_for} --force to allow for them"
+        )
+    } else {
+        String::new()
+    };
+    Some(format!("in some cells, messages probably take longer than the timeouts of nodes or clients allow{advice}"))
 }
 
 /// Says so if nothing unsafe has happened, which a share of violations does not show.

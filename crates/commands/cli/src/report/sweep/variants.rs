@@ -1,6 +1,6 @@
 //! Says which variant of a textbook protocol a sweep has measured, since another one may give another answer.
 
-use crate::settings::{path_of, random_faults};
+use crate::settings::{TIMEOUT, path_of, random_faults};
 use crate::sweep::axis::Axis;
 use crate::sweep::design::{Design, is_part_of};
 use seedstorm_kernel::scenario::setting::get;
@@ -71,8 +71,14 @@ pub(super) fn sentences(design: &Design) -> Vec<String> {
     for Variant { protocol, settings, fault, about, other } in VARIANTS {
         let matters = fault.is_none_or(|kind| random_faults(&last).contains(&kind));
         if protocols.contains(protocol) && matters && !settings.iter().any(is_chosen) {
-            // The other protocols of a comparison do not have that setting.
-            let advice = if protocols.len() == 1 { format!("; try also --set {other} --force") } else { String::new() };
+            // The other protocols of a comparison do not have that setting, and the other detector has no timeout.
+            let has_timeout =
+                protocol == "heartbeat" && design.vary.iter().flat_map(Axis::paths).any(|it| it == TIMEOUT);
+            let advice = if protocols.len() == 1 && !has_timeout {
+                format!("; try also --set {other} --force")
+            } else {
+                String::new()
+            };
             sentences.push(format!("{about}{advice}"));
         }
     }

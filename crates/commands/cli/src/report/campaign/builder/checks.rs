@@ -47,7 +47,9 @@ fn of_invariant<'a>(name: &'a str, scenario: &ScenarioResults) -> Check<'a> {
         sums.map(|sums| how_often(sums, scenario))
     };
     let is_evaluated = tally.evaluated.get(name).is_some_and(|&times| times > 0);
-    let is_passed_by_absence = tally.runs > tally.failures() && scenario.forbidding_checks.iter().any(|it| it == name);
+    let checked_runs = tally.runs.saturating_sub(tally.unchecked.get(name).map_or(0, |unchecked| unchecked.runs));
+    let is_passed_by_absence =
+        checked_runs > tally.failures() && scenario.forbidding_checks.iter().any(|it| it == name);
     let (status, reason) = if let Some(often) = violated(&tally.findings) {
         (Status::Failed, format!("violated in {often}"))
     } else if let Some(often) = violated(tally.expected.as_slice()) {
