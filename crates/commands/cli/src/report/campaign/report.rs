@@ -26,6 +26,7 @@ pub(crate) struct Report<'a> {
 }
 
 /// The report of one scenario.
+#[cfg_attr(not(feature = "junit"), expect(dead_code, reason = "only JUnit has some of the fields"))]
 pub(crate) struct ScenarioReport<'a> {
     pub(super) file: &'a str,
     pub(super) protocol: &'a str,
@@ -102,6 +103,7 @@ impl Limit {
 }
 
 /// An invariant, an assertion, a test or a route, with its one status.
+#[cfg_attr(not(feature = "junit"), expect(dead_code, reason = "only JUnit has some of the fields"))]
 pub(super) struct Check<'a> {
     pub(super) name: String,
     /// The entries with this subject are about it.
@@ -121,6 +123,7 @@ pub(super) enum Status {
 }
 
 /// A scenario's cells in the table of all scenarios.
+#[cfg_attr(not(feature = "junit"), expect(dead_code, reason = "only JUnit has some of the fields"))]
 pub(super) struct Overview {
     pub(super) seeds: u64,
     /// The number of seeds, or of the states of a model.
