@@ -93,7 +93,7 @@ fn the_report_of_a_gate_has_its_findings_with_links_and_what_was_reached() {
             "#0 store at source.c:10",
             "leader_completeness",
             "took effect",
-            "succeeded",
+            "Operations",
         ],
     );
     look_at(&browser, "gate");
