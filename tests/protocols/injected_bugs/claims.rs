@@ -51,7 +51,10 @@ const COMMON: &[Rule] = &[
     ("^The (check found that|first thing that went wrong:) .*", ARGUMENT),
 ];
 
-static RULES: LazyLock<Vec<(&str, Regex, fn(&Claim<'_>) -> bool)>> = LazyLock::new(|| {
+/// Says whether the trace bears a claim out.
+type IsTrue = fn(&Claim<'_>) -> bool;
+
+static RULES: LazyLock<Vec<(&str, Regex, IsTrue)>> = LazyLock::new(|| {
     let compiled = |pattern: &str| {
         let pattern = pattern.replace("NODES", r"\b(n\d+(?:(?:, | and )n\d+)*)").replace("NODE", r"\b(n\d+)");
         Regex::new(&pattern.replace("NUMBER", r"(\d+(?:,\d{3})*)").replace("NAME", r"([\w#.]*\w)")).unwrap()
