@@ -1,7 +1,7 @@
 //! Reports of campaigns: findings and coverage; the kill matrix; shrunk scenarios.
 //!
-//! The [`builder`] derives one [`Report`] from the results. The formats `text`, `page`, `junit` and `github` only lay
-//! it out, and never see the results.
+//! The module `builder` derives one `Report` from the results. The formats `text`, `page`, `junit` and `github` only
+//! lay it out, and never see the results.
 
 pub(crate) mod builder;
 pub(crate) mod crashes;
