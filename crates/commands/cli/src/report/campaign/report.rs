@@ -49,7 +49,7 @@ pub(crate) struct ScenarioReport<'a> {
     pub(super) tables: Tables<'a>,
 }
 
-/// What a scenario tests. That decides how its findings are told.
+/// The kind of system under test, which decides how its findings are laid out.
 pub(super) enum System<'a> {
     /// State machines, whose findings have stories.
     StateMachines,
