@@ -214,15 +214,6 @@ fn every_page_in_the_contents_of_the_guide_is_printed() {
 }
 
 #[test]
-fn the_names_of_merged_pages_print_their_sections() {
-    let lab = Sandbox::new();
-    let kafka = lab.run(&["guide", "programs/kafka"]).out;
-    assert!(kafka.starts_with("## Kafka") && !kafka.contains("\n## "), "{kafka}");
-    assert!(lab.run(&["guide", "postgres#use-your-own-sql"]).out.starts_with("### Use your own SQL"));
-    assert!(lab.run(&["guide", "rust"]).out.starts_with("# Start here"));
-}
-
-#[test]
 fn a_search_of_the_guide_leads_to_a_section() {
     let lab = Sandbox::new();
     let found = lab.run(&["guide", "--search", "shared", "Volume"]).out;

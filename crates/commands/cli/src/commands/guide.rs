@@ -1,6 +1,5 @@
 //! `guide`: prints the table of contents, a page or a section of the guide, or searches it.
 
-mod moved;
 mod sections;
 
 use crate::report::terminal::{Table, TextReport, TextStyle, clipped, wrapped};
@@ -46,9 +45,9 @@ fn page(word: &str) -> Result<&'static str, CliError> {
     let link = link.strip_suffix(".md").unwrap_or(link);
     let last = |name: &'static str| name.rsplit('/').next().unwrap_or(name);
     let found: Vec<(&str, &str)> = shipped::pages().filter(|&(name, _)| name == link || last(name) == link).collect();
-    match (&found[..], moved_page(link)) {
-        (&[(_, text)], _) | (_, Some(text)) => Ok(text),
-        ([], None) => {
+    match found[..] {
+        [(_, text)] => Ok(text),
+        [] => {
             let advice = match closest_name(link, shipped::page_names().map(last)) {
                 Some(name) => format!("did you mean {name:?}?"),
                 None if sections::search(searched_pages(), word).is_empty() => {
@@ -63,14 +62,6 @@ fn page(word: &str) -> Result<&'static str, CliError> {
             Err(CliError::input(format!("several pages are called {word:?}; name one: {}", names.join(", "))))
         }
     }
-}
-
-/// The text that replaces a page of an earlier version.
-fn moved_page(old_name: &str) -> Option<&'static str> {
-    let link = moved::link(old_name)?;
-    let (name, anchor) = link.split_once('#').unwrap_or((link, ""));
-    let (_, text) = shipped::pages().find(|&(page, _)| page == name)?;
-    Some(sections::with_subsections(text, anchor).unwrap_or(text))
 }
 
 /// Prints the section of a page that a link names after its `#`, or else the whole page.
