@@ -2,8 +2,11 @@
 
 use std::fmt::Write;
 
-use seedstorm::history::checker::{FailMeaning, Level, Operation, list_append, pair, register_transactions};
-use seedstorm::history::{Value, events};
+use seedstorm::history::checker::{
+    FailMeaning, HistoryModel, Initial, Level, Operation, Transactions, list_append, pair,
+};
+use seedstorm::history::events;
+use seedstorm::history::linearizability::Limits;
 use seedstorm::rng::{RandomSource, RngKey, Seed};
 
 use crate::timed;
@@ -56,8 +59,12 @@ fn on_registers(count: usize) -> Vec<Operation> {
 pub(crate) fn report() {
     let operations = on_registers(100_000);
     for level in [Level::Serializable, Level::SnapshotIsolation] {
-        let (took, result) =
-            timed(|| register_transactions(&operations, level, &Value::Nil).expect("these are registers"));
+        let (took, result) = timed(|| {
+            let (model, limits) = (HistoryModel::Registers, Limits::default());
+            let initial = &Initial::shown(model, &operations, false);
+            let mut all = Transactions { model, initial, operations: &operations, limits, wants_order: false };
+            all.check(level).expect("these are registers").result
+        });
         assert!(result.is_whole && result.anomalies.is_empty());
         println!("100000 transactions on registers, {level}: {:.3} s", took.as_secs_f64());
     }

@@ -50,7 +50,7 @@ pub mod task {
 }
 
 #[cfg(feature = "programs")]
-pub use seedstorm_program::{Fact as LoggedFact, Program};
+pub use seedstorm_program::Program;
 
 #[cfg(feature = "sim")]
 pub use seedstorm;

@@ -5,9 +5,9 @@ use std::io::BufReader;
 use std::path::{Path, PathBuf};
 
 use seedstorm::history::checker::{
-    CheckResult, FailMeaning, HistoryModel, ObjectModel, Operation, check_history, pair,
+    CheckResult, FailMeaning, HistoryModel, Initial, ObjectModel, Operation, check_history, pair,
 };
-use seedstorm::history::explain::explain;
+use seedstorm::history::explain::explain_from;
 use seedstorm::history::linearizability::{Limits, Verdict};
 use seedstorm::history::{Format, events};
 
@@ -81,7 +81,7 @@ fn every_broken_history_is_explained() {
         let (kind, operations) = read(&folder.join(&file));
         let result = check_history(kind, &operations, Limits::default()).unwrap();
         let limits = Limits { steps: 20_000_000, ..Limits::default() };
-        let explanation = explain(kind, &operations, &result, limits).unwrap().unwrap();
+        let explanation = explain_from(&Initial::default(), kind, &operations, &result, limits).unwrap().unwrap();
         assert!(explanation.is_first && explanation.is_all && explanation.is_smallest, "{file}: {explanation:?}");
         assert!(!explanation.possible.is_empty() && explanation.smallest.len() <= 20, "{file}: {explanation:?}");
         let returned = operations[explanation.culprit].returned.unwrap();

@@ -27,15 +27,14 @@ use super::linearizability::{Call, Interner, Limits, SearchStats, Verdict, check
 use super::{ReadError, Value};
 pub use anomaly::Anomaly;
 pub(crate) use begun::{Begin, Begun, with_model};
-pub use consistency::{Consistency, check_consistency, check_consistency_from};
+pub use consistency::{Consistency, check_consistency_from};
 pub use initial::Initial;
 pub use interpret::FromHistory;
-pub use level::{Level, TransactionCheck, Transactions, strongest_level, transactions};
+pub use level::{Level, TransactionCheck, Transactions};
 pub use list_append::{ListAppendResult, LocalAnomaly, list_append, list_append_at};
 pub use pairing::{FailMeaning, Operation, pair};
-pub use registers::register_transactions;
 use seedstorm_base::suggest::unknown_name;
-pub use shape::{Shape, initial_value, normalise, with_plain_values};
+pub use shape::{Shape, normalise, with_plain_values};
 pub use table::Table;
 pub(crate) use touch::failed_source;
 pub(crate) use workload::FINAL_READ;
@@ -122,7 +121,7 @@ pub enum HistoryModel {
     /// [`list_append()`].
     Lists,
     /// Registers that transactions (`txn`) read and write: as [`Lists`](Self::Lists), but without a known order of
-    /// versions. See [`register_transactions`].
+    /// versions. See [`Transactions`].
     Registers,
     /// A workload whose history is judged as a whole.
     Workload(Workload),
@@ -198,7 +197,8 @@ pub struct CheckResult {
     pub initial: Value,
 }
 
-/// Checks operations against a model. Registers hold nil at first.
+/// Checks operations against a model. Registers hold nil at first, but for several that change together, reads show
+/// what they held.
 ///
 /// # Errors
 /// If the model does not have one of the operations.
@@ -207,29 +207,11 @@ pub fn check_history(
     operations: &[Operation],
     limits: Limits<'_>,
 ) -> Result<CheckResult, ReadError> {
-    check_history_from(Value::Nil, kind, operations, limits)
-}
-
-/// Checks operations against a model, given what all objects held at first.
-///
-/// # Errors
-/// If the model does not have one of the operations.
-pub fn check_history_from(
-    first: Value,
-    kind: ObjectModel,
-    operations: &[Operation],
-    limits: Limits<'_>,
-) -> Result<CheckResult, ReadError> {
-    let result = check_objects(&initial_from(&first, kind, operations), kind, operations, limits);
-    result.map(|result| CheckResult { initial: first, ..result })
-}
-
-/// All objects hold `first`. If that is nil, reads show what several registers hold that change together.
-pub(crate) fn initial_from(first: &Value, kind: ObjectModel, operations: &[Operation]) -> Initial {
-    match (first, kind) {
-        (Value::Nil, ObjectModel::Registers) => Initial::shown(HistoryModel::Objects(kind), operations, true),
-        _ => Initial::all(first.clone()),
-    }
+    let initial = match kind {
+        ObjectModel::Registers => Initial::shown(HistoryModel::Objects(kind), operations, true),
+        _ => Initial::default(),
+    };
+    check_objects(&initial, kind, operations, limits)
 }
 
 /// Checks operations against a model, given what each object held at first.

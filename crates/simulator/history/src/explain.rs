@@ -22,7 +22,7 @@ mod tests;
 use serde::Serialize;
 
 use super::ReadError;
-use super::checker::{Begin, CheckResult, FromHistory, Initial, ObjectModel, Operation, initial_from, with_model};
+use super::checker::{Begin, CheckResult, FromHistory, Initial, ObjectModel, Operation, with_model};
 use super::linearizability::{Call, Limits, Verdict, find_order};
 pub use describe::{Describe, label};
 pub use order::{KeyOrder, orders};
@@ -83,24 +83,12 @@ impl<'a> SearchBudget<'a> {
     }
 }
 
-/// Explains why a history is not linearizable, given the result of its check. Returns `None` unless this result is a
-/// violation. `limits.steps` bounds all searches together; the explanation states what they could not determine.
+/// Explains why a history is not linearizable, given what each object held at first and the result of the check.
+/// Returns `None` unless this result is a violation. `limits.steps` bounds all searches together; the explanation
+/// states what they could not determine.
 ///
 /// # Errors
 /// If the model does not have one of the operations.
-pub fn explain(
-    kind: ObjectModel,
-    operations: &[Operation],
-    result: &CheckResult,
-    limits: Limits<'_>,
-) -> Result<Option<Explanation>, ReadError> {
-    explain_from(&initial_from(&result.initial, kind, operations), kind, operations, result, limits)
-}
-
-/// As [`explain`], given what each object held at first.
-///
-/// # Errors
-/// As those of [`explain`].
 pub fn explain_from(
     initial: &Initial,
     kind: ObjectModel,

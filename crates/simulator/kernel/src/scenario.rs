@@ -58,9 +58,6 @@ use seedstorm_model::workload::ClientPolicy;
 /// The version of the file format that this version of seedstorm reads and writes.
 pub const FORMAT: u32 = 1;
 
-/// Always `None`: a library does not know the revision of the program that it becomes a part of.
-pub const REVISION: Option<&str> = None;
-
 /// A concrete scenario: every setting has one value.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]

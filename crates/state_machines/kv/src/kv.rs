@@ -23,7 +23,7 @@ use crate::replicated;
 pub use machine::Store;
 #[doc(hidden)]
 pub use workload::value_bytes;
-pub use workload::{Kind, Kv, KvParams, Requests};
+pub use workload::{Kind, Kv, KvParams};
 
 /// A key.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

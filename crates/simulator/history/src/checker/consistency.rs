@@ -65,23 +65,11 @@ fn clients(operations: &[Operation]) -> Result<Vec<Client<'_>>, ReadError> {
     Ok(clients.into_values().collect())
 }
 
-/// Checks reads and writes of registers that hold `initial` at first. Returns what is wrong, or `None` if the search
+/// Checks reads and writes of registers, given what each held at first. Returns what is wrong, or `None` if the search
 /// for an order reached its limit.
 ///
 /// # Errors
 /// If there are other operations, or, for causal consistency, if a value is written to a register twice.
-pub fn check_consistency(
-    consistency: Consistency,
-    initial: &Value,
-    operations: &[Operation],
-) -> Result<Option<Vec<Anomaly>>, ReadError> {
-    check_consistency_from(&Initial::all(initial.clone()), consistency, operations)
-}
-
-/// As [`check_consistency`], given what each register held at first.
-///
-/// # Errors
-/// As those of [`check_consistency`].
 pub fn check_consistency_from(
     initial: &Initial,
     consistency: Consistency,

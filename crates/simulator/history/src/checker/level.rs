@@ -7,8 +7,8 @@ use super::list_append::ListAppendResult;
 use super::list_order::check_lists;
 use super::registers::check_registers;
 use super::{HistoryModel, Initial, Operation, name_in};
+use crate::ReadError;
 use crate::linearizability::Limits;
-use crate::{ReadError, Value};
 
 /// An isolation level; weaker ones first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -115,47 +115,6 @@ impl Transactions<'_> {
             (level, anomalies) = (weaker, check.result.anomalies);
         }
     }
-}
-
-/// Calls `check` with transactions on empty lists, or on registers that hold `first` at first.
-fn with_first<T>(
-    (model, first, operations): (HistoryModel, &Value, &[Operation]),
-    is_strict: bool,
-    check: impl FnOnce(Transactions<'_>) -> T,
-) -> T {
-    let initial = match model {
-        HistoryModel::Registers if *first == Value::Nil => Initial::shown(model, operations, is_strict),
-        HistoryModel::Registers => Initial::all(first.clone()),
-        _ => Initial::default(),
-    };
-    let limits = Limits { steps: Transactions::DEFAULT_STEPS, ..Limits::default() };
-    check(Transactions { model, initial: &initial, operations, limits, wants_order: false })
-}
-
-/// Checks transactions on lists, or on registers that hold `first` at first, for an isolation level. If that is nil,
-/// reads show it. Other anomalies are left out.
-///
-/// # Errors
-/// If an operation is no such transaction, or if two wrote the same.
-pub fn transactions(
-    model: HistoryModel,
-    first: &Value,
-    operations: &[Operation],
-    level: Level,
-) -> Result<ListAppendResult, ReadError> {
-    with_first((model, first, operations), level == Level::StrictSerializable, |mut all| Ok(all.check(level)?.result))
-}
-
-/// The strongest level that transactions have, if they have one, with the result for the next one.
-///
-/// # Errors
-/// As those of [`transactions`].
-pub fn strongest_level(
-    model: HistoryModel,
-    first: &Value,
-    operations: &[Operation],
-) -> Result<(Option<Level>, ListAppendResult), ReadError> {
-    with_first((model, first, operations), false, |mut all| all.strongest().map(|(level, check)| (level, check.result)))
 }
 
 impl fmt::Display for Level {

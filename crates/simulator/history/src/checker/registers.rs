@@ -9,10 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::anomaly::{Anomaly, anomaly_from_finding, name};
 use super::interpret::parse_steps;
-use super::level::{TransactionCheck, Transactions, transactions};
+use super::level::{TransactionCheck, Transactions};
 use super::list_append::ListAppendResult;
 use super::ordering::{find_order, order_of_time};
-use super::{HistoryModel, Initial, Level, Operation, write_cycle};
+use super::{Initial, Level, Operation, write_cycle};
 use crate::linearizability::Limits;
 use crate::linearizability::models::Micro;
 use crate::serial_order::{Footprint, Found};
@@ -288,19 +288,6 @@ impl<'a> Accesses<'a> {
         }
         updates
     }
-}
-
-/// Checks transactions on registers for an isolation level. `first` is what registers hold at first; if it is nil,
-/// reads show it: see [`Initial::shown`].
-///
-/// # Errors
-/// If an operation is not a transaction on registers, or if a value is written to a register twice.
-pub fn register_transactions(
-    operations: &[Operation],
-    level: Level,
-    first: &Value,
-) -> Result<ListAppendResult, ReadError> {
-    transactions(HistoryModel::Registers, first, operations, level)
 }
 
 pub(super) fn check_registers(all: &mut Transactions<'_>, level: Level) -> Result<TransactionCheck, ReadError> {

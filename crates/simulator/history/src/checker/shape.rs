@@ -86,26 +86,3 @@ fn have_keys_in_values(operations: &[Operation]) -> bool {
     };
     operations.iter().all(is_pair) && operations.iter().any(shows_it)
 }
-
-/// The initial value of registers, if reads show it: those that returned before the first write began, whether that
-/// failed or not. A `cas` reads, too. If registers differ in this, or no read shows it, it is nil.
-#[must_use]
-pub fn initial_value(operations: &[Operation]) -> Value {
-    let mut writes: std::collections::BTreeMap<&Option<Value>, Vec<u64>> = std::collections::BTreeMap::new();
-    for operation in operations.iter().filter(|operation| &*operation.f != "read") {
-        writes.entry(&operation.key).or_default().push(operation.invoked);
-    }
-    let shown_by = |operation: &'_ Operation| {
-        let mut others = writes.get(&operation.key).into_iter().flatten().filter(|at| **at != operation.invoked);
-        let first = others.next().copied().unwrap_or(u64::MAX);
-        let seen = match (&*operation.f, &operation.input) {
-            ("read", _) => Some(&operation.output),
-            ("cas", Value::List(change)) if !operation.is_refused => change.first(),
-            _ => None,
-        };
-        seen.filter(|_| operation.returned.is_some_and(|returned| returned < first)).cloned()
-    };
-    let mut shown = operations.iter().filter_map(shown_by);
-    let first = shown.next();
-    first.filter(|first| shown.all(|other| other == *first)).unwrap_or(Value::Nil)
-}

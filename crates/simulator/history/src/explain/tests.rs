@@ -1,7 +1,7 @@
 use std::collections::BTreeSet;
 
-use super::{Explanation, explain};
-use crate::checker::{CheckResult, FailMeaning, ObjectModel, Operation, check_history, pair};
+use super::{Explanation, explain_from};
+use crate::checker::{CheckResult, FailMeaning, Initial, ObjectModel, Operation, check_objects, pair};
 use crate::linearizability::{Limits, Verdict};
 use crate::{Value, events};
 use seedstorm_base::rng::{RandomSource, RngKey, Seed};
@@ -9,7 +9,7 @@ use seedstorm_base::rng::{RandomSource, RngKey, Seed};
 const BUDGET: Limits<'static> = Limits { steps: 1_000_000, bytes: 1 << 30, stop: None };
 
 fn check_result(kind: ObjectModel, operations: &[Operation]) -> CheckResult {
-    check_history(kind, operations, Limits::default()).unwrap()
+    check_objects(&Initial::default(), kind, operations, Limits::default()).unwrap()
 }
 
 fn is_linearizable(kind: ObjectModel, operations: &[Operation]) -> bool {
@@ -17,7 +17,7 @@ fn is_linearizable(kind: ObjectModel, operations: &[Operation]) -> bool {
 }
 
 fn explained(kind: ObjectModel, operations: &[Operation]) -> Option<Explanation> {
-    explain(kind, operations, &check_result(kind, operations), BUDGET).unwrap()
+    explain_from(&Initial::default(), kind, operations, &check_result(kind, operations), BUDGET).unwrap()
 }
 
 /// The history up to an event. Operations that returned later have not returned in it.
@@ -120,7 +120,9 @@ fn an_explanation_says_what_it_could_not_determine() {
     let result = check_result(ObjectModel::Register, &operations);
     assert!(matches!(result.verdict, Verdict::Illegal(_)));
     let explanation =
-        explain(ObjectModel::Register, &operations, &result, Limits { steps: 0, ..BUDGET }).unwrap().unwrap();
+        explain_from(&Initial::default(), ObjectModel::Register, &operations, &result, Limits { steps: 0, ..BUDGET })
+            .unwrap()
+            .unwrap();
     assert!(!explanation.is_all && !explanation.is_smallest);
     assert!(!explanation.is_first);
     assert_eq!(explanation.smallest, explanation.calls);

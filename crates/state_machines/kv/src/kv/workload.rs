@@ -209,38 +209,6 @@ impl<P: Process<Op = Op, Reply = Reply>> Workload<P> for Kv {
     }
 }
 
-/// The same operations, for a store that does not notice when a request is repeated: only reads are.
-#[derive(Debug)]
-pub struct Requests(Kv);
-
-impl<P: Process<Op = Op, Reply = Reply>> Workload<P> for Requests {
-    type Params = KvParams;
-
-    fn new(params: &KvParams) -> Self {
-        Self(Kv::new(params))
-    }
-
-    fn op(&self, client: ClientId, n: u64, rng: &mut dyn RandomSource) -> Option<Op> {
-        Some(self.0.draw(client, n, rng))
-    }
-
-    fn parse(text: &str) -> Result<Op, String> {
-        Kv::parse_op(text)
-    }
-
-    fn outcome(_op: &Op, reply: &Reply) -> Outcome {
-        reply.outcome()
-    }
-
-    fn to_history_op(op: &Op, reply: Option<&Reply>) -> HistoryOp {
-        Kv::history_op_of(op, reply)
-    }
-
-    fn idempotent(op: &Op) -> bool {
-        op.is_read()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -56,14 +56,8 @@ pub fn text(explanation: &Explanation, operations: &[Operation], key: Option<&Va
     out.into_text()
 }
 
-/// Says up to which line the history is linearizable.
-#[must_use]
-pub fn valid_until(explanation: &Explanation, key: Option<&Value>) -> String {
-    valid_until_in(explanation, &[], key)
-}
-
-/// As [`valid_until`]. If the events of these operations did not happen in the order of their lines, the line before
-/// means nothing.
+/// Says up to which line the history is linearizable. If the events of these operations did not happen in the order of
+/// their lines, the line before means nothing.
 pub(super) fn valid_until_in(explanation: &Explanation, operations: &[Operation], key: Option<&Value>) -> String {
     let events = operations.iter().flat_map(|it| [Some((it.invoked, it.line)), it.returned.zip(it.end)]).flatten();
     let mut events: Vec<(u64, u64)> = events.collect();

@@ -80,8 +80,9 @@ fn registers_are_sequential_or_causal_if_and_only_if_the_definitions_say_so() {
     let mut seen = [[0; 2]; 2];
     for seed in 0..10_000 {
         let operations = random_history(&mut RngKey::new(Seed(seed)).stream());
-        let holds =
-            |consistency| check_consistency(consistency, &Value::Int(0), &operations).unwrap().unwrap().is_empty();
+        let holds = |consistency| {
+            check_consistency_from(&Initial::all(Value::Int(0)), consistency, &operations).unwrap().unwrap().is_empty()
+        };
         let all: Vec<&Operation> = operations.iter().collect();
         let expected = [has_order(&BTreeMap::new(), &all), is_causal(&operations)];
         let found = [Consistency::Sequential, Consistency::Causal].map(holds);

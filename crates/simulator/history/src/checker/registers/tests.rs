@@ -1,7 +1,7 @@
 //! Random transactions, compared with every serial order.
 
 use super::*;
-use crate::checker::{FailMeaning, pair};
+use crate::checker::{FailMeaning, HistoryModel, pair};
 use crate::events;
 use seedstorm_base::rng::{RandomSource, RngKey, Seed};
 
@@ -54,16 +54,15 @@ fn transactions_on_registers_are_serializable_if_and_only_if_some_order_explains
         let operations = pair(events(text.as_bytes(), None), FailMeaning::Marked).unwrap();
         let steps: Vec<_> = operations.iter().map(|operation| parse_steps(operation).unwrap()).collect();
         let expected = can_be_serial(&BTreeMap::new(), &steps);
-        let found = register_transactions(&operations, Level::Serializable, &Value::Nil).unwrap();
+        let (model, limits) = (HistoryModel::Registers, Limits::default());
+        let initial = &Initial::shown(model, &operations, false);
+        let mut all = Transactions { model, initial, operations: &operations, limits, wants_order: false };
+        let found = all.check(Level::Serializable).unwrap().result;
         assert!(found.is_whole || !found.anomalies.is_empty(), "{text}");
         assert_eq!(found.anomalies.is_empty(), expected, "{text}{:?}", found.anomalies);
         // What every order of the transactions explains, all weaker levels allow.
         if expected {
-            assert_eq!(
-                register_transactions(&operations, Level::SnapshotIsolation, &Value::Nil).unwrap().anomalies,
-                [],
-                "{text}"
-            );
+            assert_eq!(all.check(Level::SnapshotIsolation).unwrap().result.anomalies, [], "{text}");
         }
         *if expected { &mut serializable } else { &mut not } += 1;
     }

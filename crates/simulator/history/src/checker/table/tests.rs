@@ -1,5 +1,5 @@
 use super::*;
-use crate::checker::{FailMeaning, ObjectModel, check_history_from, pair};
+use crate::checker::{FailMeaning, Initial, ObjectModel, check_objects, pair};
 use crate::events;
 use crate::linearizability::{Limits, Verdict};
 use seedstorm_base::rng::{RandomSource, RngKey, Seed};
@@ -15,8 +15,8 @@ const BANK: &str = r#"{
 fn is_linearizable(history: &str) -> bool {
     let mut operations = pair(events(history.as_bytes(), None), FailMeaning::NotHappened).unwrap();
     Table::parse(BANK).unwrap().translate(&mut operations).unwrap();
-    let first = Value::Int(5);
-    let result = check_history_from(first, ObjectModel::Registers, &operations, Limits::default()).unwrap();
+    let initial = Initial::all(Value::Int(5));
+    let result = check_objects(&initial, ObjectModel::Registers, &operations, Limits::default()).unwrap();
     assert_ne!(result.verdict, Verdict::Unknown);
     result.verdict == Verdict::Linearizable
 }
