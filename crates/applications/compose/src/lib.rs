@@ -6,7 +6,6 @@
 
 mod build;
 mod compile;
-mod dockerfile;
 mod documents;
 mod dotenv;
 mod environment;
@@ -34,6 +33,7 @@ mod selection;
 mod service;
 mod settings;
 mod sharing;
+mod stage;
 mod stored_secrets;
 mod suite;
 mod suite_proposal;

@@ -5,12 +5,13 @@ use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
 use seedstorm_application::secrets::replace_placeholders;
+use seedstorm_machine::dockerfile::{Dockerfile, Stage};
 use serde_json::Value;
 
 use crate::build::dockerfile_text;
-use crate::dockerfile::Stage;
 use crate::model::Service;
 use crate::paths::clean;
+use crate::stage;
 use crate::toolchain::PROGRAM_DIRECTORIES;
 use crate::translation::Translation;
 use crate::working_tree::entries;
@@ -68,7 +69,7 @@ struct Built<'a> {
 impl<'a> Built<'a> {
     fn of(service: &'a Service, directory: &'a Path) -> Option<Self> {
         let build = service.build.as_ref()?;
-        let stage = Stage::read(&dockerfile_text(build, directory)?, build.target.as_deref());
+        let stage = Dockerfile::parse(&dockerfile_text(build, directory)?).stage(build.target.as_deref());
         Some(Self { service, stage, directory, context: &build.context })
     }
 
@@ -79,7 +80,7 @@ impl<'a> Built<'a> {
     /// Whether it starts the server of a database's official image.
     fn is_database(&self) -> bool {
         matches!(image_name(&self.stage.base), "postgres" | "mariadb" | "mysql")
-            && ["ENTRYPOINT", "CMD"].iter().all(|name| self.stage.command(name).is_none())
+            && ["ENTRYPOINT", "CMD"].iter().all(|name| stage::command(&self.stage, name).is_none())
     }
 
     /// The lines that give an installed database the variables and the initial files of the image.
@@ -89,14 +90,14 @@ impl<'a> Built<'a> {
                 && !self.service.environment.contains_key(name)
         };
         let (mut variables, mut volumes, mut comments) = (String::new(), String::new(), String::new());
-        for (name, value) in self.stage.variables().into_iter().filter(is_needed).collect::<BTreeMap<_, _>>() {
+        for (name, value) in stage::variables(&self.stage).into_iter().filter(is_needed).collect::<BTreeMap<_, _>>() {
             let _ = if value.contains('$') {
                 writeln!(comments, "    # The image sets {}. Add it under `environment`.", scalar(&name))
             } else {
                 writeln!(variables, "      - {}", scalar(&format!("{name}={value}")))
             };
         }
-        for (source, target) in self.stage.copies() {
+        for (source, target) in stage::copies(&self.stage) {
             let files = self.initial_files(&source, &clean(&format!("/{target}")));
             if files.is_empty() {
                 let _ = writeln!(comments, "    # The image also has {}, which is left out.", scalar(&source));
@@ -137,9 +138,9 @@ impl<'a> Built<'a> {
 
     /// The YAML lines for the command, if `ENTRYPOINT` or `CMD` contributes to it.
     fn command_lines(&self) -> Option<String> {
-        let (service, entrypoint) = (self.service, self.stage.command("ENTRYPOINT"));
+        let (service, entrypoint) = (self.service, stage::command(&self.stage, "ENTRYPOINT"));
         let is_needed = service.entrypoint.is_none() && (entrypoint.is_some() || service.command.is_none());
-        let command = service.command.clone().or_else(|| self.stage.command("CMD"));
+        let command = service.command.clone().or_else(|| stage::command(&self.stage, "CMD"));
         let mut words: Vec<String> = entrypoint.into_iter().chain(command).flatten().collect();
         let (program, mut comment) = (words.first_mut().filter(|_| is_needed)?, "");
         if program.starts_with('/') && !Path::new(program).exists() {

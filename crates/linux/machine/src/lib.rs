@@ -1,11 +1,13 @@
-//! What an operating system gives to programs, in a simulated cluster: sockets and files.
+//! What an operating system gives to programs, in a simulated cluster: sockets, files and their images.
 //!
-//! Only [`segment`] is available on all platforms, because the other modules use the constants of Linux.
+//! Only [`dockerfile`] and [`segment`] are available on all platforms, because the other modules use the constants of
+//! Linux.
 
 #[cfg(target_os = "linux")]
 pub mod alarm;
 #[cfg(target_os = "linux")]
 pub mod attempts;
+pub mod dockerfile;
 #[cfg(target_os = "linux")]
 pub mod faults;
 #[cfg(target_os = "linux")]

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use seedstorm_application::settings::PullPolicy;
+use seedstorm_machine::dockerfile::Dockerfile;
 
 use super::Machine;
 use crate::build::{Build, dockerfile_text};
@@ -35,54 +36,11 @@ fn builder_of<'a>(project: &'a Project, image: &str) -> Option<&'a str> {
     None
 }
 
-/// The images that a Dockerfile names after `FROM` and `--from=`, apart from its own stages and its named contexts.
+/// The images that the Dockerfile of a build names, apart from its named contexts.
 fn images_in(dockerfile: &str, build: &Build) -> BTreeSet<String> {
-    let mut stages: BTreeSet<&str> = build.additional_contexts.keys().map(String::as_str).collect();
-    let mut arguments: Vec<(&str, String)> = Vec::new();
-    let mut images = BTreeSet::new();
-    let text = dockerfile.replace("\\\n", " ");
-    for line in text.lines() {
-        let words: Vec<&str> = line.split_whitespace().filter(|word| !word.starts_with("--platform")).collect();
-        let [instruction, first, rest @ ..] = &words[..] else { continue };
-        match instruction.to_uppercase().as_str() {
-            "ARG" => {
-                let (name, default) = first.split_once('=').unwrap_or((first, ""));
-                let stated = build.args.get(name).cloned().flatten();
-                let value = stated.unwrap_or_else(|| substitute(default.trim_matches(['"', '\'']), &arguments));
-                arguments.push((name, value));
-            }
-            "FROM" => {
-                if !stages.contains(first) {
-                    images.insert(substitute(first, &arguments));
-                }
-                stages.extend(rest.last());
-            }
-            "COPY" => {
-                let source = words.iter().find_map(|word| word.strip_prefix("--from="));
-                images.extend(source.filter(|source| !stages.contains(source)).map(str::to_owned));
-            }
-            _ => {}
-        }
-    }
-    images
-}
-
-/// Replaces `$NAME`, `${NAME}` and `${NAME:-DEFAULT}` in the name of an image, which has at most 255 characters.
-fn substitute(image: &str, arguments: &[(&str, String)]) -> String {
-    let mut parts = image.split('$');
-    let mut result = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        let end = part.find(|it: char| !it.is_ascii_alphanumeric() && it != '_').unwrap_or(part.len());
-        let (name, rest) = part.strip_prefix('{').and_then(|it| it.split_once('}')).unwrap_or(part.split_at(end));
-        let (name, default) = name.split_once(":-").unwrap_or((name, ""));
-        let set = arguments.iter().find(|(known, value)| *known == name && !value.is_empty());
-        result += set.map_or(default, |(_, value)| value);
-        result += rest;
-        if result.len() > 255 {
-            break;
-        }
-    }
-    result
+    let args = build.args.iter().filter_map(|(name, value)| Some((name.as_str(), value.clone()?))).collect();
+    let names = Dockerfile::parse(dockerfile).images(&args).names;
+    names.into_iter().filter(|name| !build.additional_contexts.contains_key(name)).collect()
 }
 
 /// Adds to a build those builds of the project that it is based on, so that it never uses an older result of them.
