@@ -24,7 +24,7 @@ services:
     let server = "exec busybox nc -ll -p 80 -e sh answer.sh";
     let answer = format!(
         r#"read -r method path version; while read -r line && [ ${{#line}} -gt 1 ]; do :; done
-printf 'storing %s {HOSTILE}\033[2J\n' $path >&2; sleep 0.01
+printf 'storing %s {HOSTILE}\033[2J\302\233\n' $path >&2; sleep 0.01
 printf 'HTTP/1.1 201 Created\r\nContent-Length: 0\r\n\r\n'"#
     );
     let test = r#"for n in 71 72 73; do sleep 0.3; curl -sf -X POST shop/$n || lost=$n; done
@@ -143,7 +143,7 @@ fn the_first_screen_of_each_command_has_the_answer() {
     let said = expect(&lab, 1, "replay r.json --verbose").out;
     assert_has(&first_screen(&said), &answer);
     assert_has(&said, &["test -> shop: POST /71 => 201 Created", "shop: logs: storing /72", "shop: starts again"]);
-    assert!(said.contains(r"\u{1b}[2J") && !said.contains('\x1b'), "{said}");
+    assert!(said.contains(r"\u{9b}") && !said.contains("[2J") && !said.contains(['\x1b', '\u{9b}']), "{said}");
 }
 
 #[test]

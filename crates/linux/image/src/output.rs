@@ -19,11 +19,7 @@ pub(crate) fn read_end(mut file: &File) -> io::Result<String> {
 
 /// The lines of a text that are not blank, without colour codes.
 pub(crate) fn lines(text: &str) -> Vec<String> {
-    let mut parts = text.split("\x1b[");
-    let mut plain = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        plain += part.split_once(|it: char| it.is_ascii_alphabetic()).map_or(part, |(_, rest)| rest);
-    }
+    let plain = anstream::adapter::strip_str(text).to_string();
     let lines = plain.split(['\n', '\r']).map(str::trim).filter(|line| !line.is_empty());
     // The start of a secret is masked only if an ellipsis shows that the rest was cut off.
     let shorten = |line: &str| match line.char_indices().nth(LONGEST_LINE) {

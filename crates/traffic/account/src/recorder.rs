@@ -17,7 +17,7 @@ use crate::connections::Connections;
 use crate::entry::{Account, Entry, Found, Impact, Kind, Topic, rounded};
 use crate::faults;
 use crate::test_runs::TestRuns;
-use crate::text::{LONGEST, clipped, without_colours};
+use crate::text::{LONGEST, clipped};
 use crate::timeline::{EntryId, Timeline};
 
 /// How many characters of a log line are kept.
@@ -194,7 +194,7 @@ impl Recorder {
                 self.connections.observe((at, [from, node]), (&packet, false), &mut self.timeline);
             }
             NodeEvent::Line(line) if !line.trim().is_empty() => {
-                let line = without_colours(line);
+                let line = anstream::adapter::strip_str(&line).to_string();
                 let is_bad = ERROR_WORDS.iter().any(|word| line.contains(word));
                 self.timeline
                     .add(Entry { is_bad, ..Entry::new(Kind::Log, (at, Some(node)), clipped(line, LONGEST_LINE)) });

@@ -18,19 +18,6 @@ pub(crate) fn clipped(mut text: String, most: usize) -> String {
     text
 }
 
-/// Removes the escape sequences that set colours.
-pub(crate) fn without_colours(text: String) -> String {
-    let Some((start, rest)) = text.split_once("\x1b[") else { return text };
-    let mut plain = start.to_owned();
-    for part in rest.split("\x1b[") {
-        match part.trim_start_matches(|char: char| char.is_ascii_digit() || char == ';').strip_prefix(['m', 'K']) {
-            Some(after) => plain += after,
-            None => plain.extend(["\x1b[", part]),
-        }
-    }
-    plain
-}
-
 /// A response in which the start of a body in gzip is decompressed.
 pub(crate) fn decompressed(response: &Response) -> Cow<'_, Response> {
     const GZIP: [u8; 3] = [0x1f, 0x8b, 8];

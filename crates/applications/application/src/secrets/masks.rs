@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use serde_json::Value;
 
 use super::placeholder;
@@ -14,6 +15,8 @@ const SHORTEST_START: usize = 12;
 const SHORTEST_CLIPPED: usize = 4;
 /// The bytes with which an escaped character can begin.
 const ESCAPE_STARTS: &[u8] = b"%\\+";
+/// All characters but those that RFC 3986 calls unreserved.
+const ESCAPED_IN_URL: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 #[derive(Clone, PartialEq, Eq)]
 struct Mask {
@@ -32,14 +35,7 @@ pub(super) struct Masks(BTreeMap<u8, Vec<Mask>>);
 /// A text as it is, and as it appears in JSON, in a trace and in a URL.
 fn spellings(text: &str) -> BTreeSet<String> {
     let unquoted = |quoted: String| quoted[1..quoted.len() - 1].to_owned();
-    let mut in_url = String::new();
-    for byte in text.bytes() {
-        if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
-            in_url.push(char::from(byte));
-        } else {
-            in_url += &format!("%{byte:02X}");
-        }
-    }
+    let in_url = utf8_percent_encode(text, ESCAPED_IN_URL).to_string();
     let in_json = unquoted(Value::from(text).to_string());
     let in_traces = [text, &in_json].map(|text| unquoted(format!("{text:?}")));
     [text.to_owned(), in_json, in_url.replace("%20", "+"), in_url].into_iter().chain(in_traces).collect()
@@ -73,18 +69,6 @@ fn escaped_start(text: &str, bytes: &[u8]) -> (usize, usize) {
         }
     }
     (text.len(), length)
-}
-
-/// A password from a URL as a client sends it, if it has escapes such as `%40`.
-fn percent_decoded(text: &str) -> Option<String> {
-    let (start, rest) = text.split_once('%')?;
-    let mut bytes = start.as_bytes().to_vec();
-    for part in rest.split('%') {
-        let (digits, rest) = part.split_at_checked(2)?;
-        bytes.push(u8::from_str_radix(digits, 16).ok()?);
-        bytes.extend(rest.bytes());
-    }
-    String::from_utf8(bytes).ok()
 }
 
 /// Whether the last character of a text belongs to no word, as in the escape `\n`, the option `-p` or a colour code.
@@ -148,7 +132,9 @@ impl Masks {
             }
             let is_word =
                 part.len() <= LONGEST_WORD && part.chars().all(|char| char.is_ascii_lowercase() || char == '_');
-            for text in spellings(part).into_iter().chain(percent_decoded(part).filter(|it| is_distinctive(it))) {
+            // A client decodes escapes such as `%40` in the password of a URL before it sends that.
+            let decoded = percent_decode_str(part).decode_utf8().ok().filter(|it| it != part && is_distinctive(it));
+            for text in spellings(part).into_iter().chain(decoded.map(Cow::into_owned)) {
                 self.insert(Mask { text, replacement: placeholder.clone(), is_word, is_distinctive: true });
             }
         }

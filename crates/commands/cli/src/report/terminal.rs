@@ -420,16 +420,10 @@ pub(crate) fn without_middle(text: &str, most: usize) -> String {
     format!("{start} [{}] {end}", plural(omitted as u64, "more character"))
 }
 
-/// Removes the escape sequences with which a program has coloured its output.
+/// Removes escape sequences, such as those with which a program has coloured its output, and ASCII control characters
+/// other than white space.
 pub(crate) fn without_colours(text: &str) -> String {
-    let mut parts = text.split("\x1b[");
-    let mut plain = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        let rest = part.trim_start_matches(|it: char| it.is_ascii_digit() || ";:?".contains(it));
-        plain += rest.strip_prefix(|it: char| it.is_ascii_alphabetic()).unwrap_or(rest);
-    }
-    // `tput sgr0` also selects the character set.
-    plain.replace("\x1b(B", "")
+    anstream::adapter::strip_str(text).to_string()
 }
 
 /// Says how often a property had no verdict; empty if never.
