@@ -6,8 +6,9 @@ use seedstorm_base::json;
 use seedstorm_base::rng::{RandomSource, RngKey, Seed};
 use seedstorm_base::time::Span;
 use seedstorm_history::HistoryOp;
-use seedstorm_kv::kv::{Kv, Op, Reply};
+use seedstorm_kv::kv::{Answer, Kv, Op, Reply};
 use seedstorm_model::process::Process;
+use seedstorm_model::process::capture::Found;
 use seedstorm_model::workload::{Outcome, Step, Workload};
 
 use crate::call::{Call, history_op};
@@ -108,6 +109,11 @@ impl<P: Process<Op = Op, Reply = Reply>> Workload<P> for Requests {
 
     fn to_history_op(op: &Op, reply: Option<&Reply>) -> HistoryOp {
         history_op(op, reply)
+    }
+
+    fn found(reply: &Reply) -> Option<Found> {
+        let Reply::Answer(Answer::Value(value) | Answer::Differs(value)) = reply else { return None };
+        Some(value.as_ref().map_or(Found::Nothing, |value| Found::Value(value.text().to_owned())))
     }
 
     fn name_of(op: &Op) -> Option<&'static str> {

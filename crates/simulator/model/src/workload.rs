@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::fault::draw::Placement;
 use crate::process::Process;
+use crate::process::capture::Found;
 use seedstorm_base::ids::{ClientId, NodeId, OpId};
 use seedstorm_base::rng::RandomSource;
 use seedstorm_base::time::Span;
@@ -67,6 +68,12 @@ pub trait Workload<P: Process>: Sized {
     /// Why a setting under `workload` has no effect beside the others, if it has none.
     #[doc(hidden)]
     fn why_unused(&self, _field: &str) -> Option<&'static str> {
+        None
+    }
+
+    /// What the operation has found in its key, if the reply of a store says that.
+    #[doc(hidden)]
+    fn found(_reply: &P::Reply) -> Option<Found> {
         None
     }
 

@@ -6,7 +6,7 @@ use seedstorm_base::digits::{count, plural};
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_history::operations::Answer as Outcome;
-use seedstorm_model::process::capture::UnsyncedChange;
+use seedstorm_model::process::capture::{Found, UnsyncedChange};
 use seedstorm_wire::{Answer, CallKind, Operation, Verb};
 use serde::Serialize;
 
@@ -126,25 +126,6 @@ pub(crate) enum Topic {
         answer: Option<Outcome>,
         found: Option<Found>,
     },
-}
-
-/// What an operation has found in its key.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Found {
-    Nothing,
-    /// The value, as a quoted string of a trace has it.
-    Value(String),
-}
-
-impl Found {
-    /// Reads the reply in a trace, which is the `Debug` text of a store's reply.
-    pub(crate) fn in_reply(reply: &str) -> Option<Self> {
-        let found = ["Answer(Value(", "Answer(Differs("].iter().find_map(|start| reply.strip_prefix(start))?;
-        match found.strip_prefix("Some(\"") {
-            Some(value) => Some(Self::Value(value.strip_suffix("\")))").unwrap_or(value).to_owned())),
-            None => found.starts_with("None").then_some(Self::Nothing),
-        }
-    }
 }
 
 /// How a fault can do harm.

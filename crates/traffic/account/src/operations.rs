@@ -3,9 +3,10 @@
 use seedstorm_base::time::Time;
 use seedstorm_history::operations::Answer;
 use seedstorm_kernel::sim::{Verbatim, kind_of};
+use seedstorm_model::process::capture::Found;
 use seedstorm_model::property::Evidence;
 
-use crate::entry::{Entry, Found, Kind, Topic};
+use crate::entry::{Entry, Kind, Topic};
 use crate::subject::identifiers;
 
 /// The entry of an operation. Its text is its id, and then the operation, as in `c0#1 Put(k0, "c0#1")`.
@@ -84,7 +85,9 @@ impl Culprit {
         let has_key = |entry: &Entry| identifiers(&entry.text).any(|word| evidence.get("key") == Some(word));
         let of_key = || (0..entries.len()).filter(|&it| entries[it].kind == Kind::Operation && has_key(&entries[it]));
         let writers = |value: &str| -> Vec<usize> { of_key().filter(|&it| at(it).is_in(value)).collect() };
-        let (seen, possible) = (writers(value), writers(evidence.get("possible values").unwrap_or_default()));
+        // Entries and evidence have their values in quotes, with escapes.
+        let seen = writers(&format!("{value:?}"));
+        let possible = writers(evidence.get("possible values").unwrap_or_default());
         // A write is not lost if the value that was read may have replaced it.
         let is_lost = |&write: &usize| {
             let may_be_later =
@@ -116,18 +119,18 @@ impl Culprit {
 mod tests {
     use super::*;
 
-    /// An operation with its times, its outcome and its reply.
-    fn entry(text: &str, [at, until]: [u64; 2], answer: Answer, reply: &str) -> Entry {
-        let topic = Topic::Operation { answer: Some(answer), found: Found::in_reply(reply) };
+    /// An operation with its times, its outcome and what it has found.
+    fn entry(text: &str, [at, until]: [u64; 2], answer: Answer, found: Option<Found>) -> Entry {
+        let topic = Topic::Operation { answer: Some(answer), found };
         Entry { until: Some(Time(until)), topic, ..Entry::new(Kind::Operation, (Time(at), None), text.to_owned()) }
     }
 
-    /// The verdict on a read with this reply after two puts, of which the second ends with this answer.
-    fn judge(values: [&str; 2], second: ([u64; 2], Answer), possible: &str, reply: &str) -> (Reason, bool) {
+    /// The verdict on a read that has found this after two puts, of which the second ends with this answer.
+    fn judge(values: [&str; 2], second: ([u64; 2], Answer), possible: &str, found: Option<Found>) -> (Reason, bool) {
         let entries = [
-            entry(&format!("c0#0 Put(k0, {:?})", values[0]), [1, 2], Answer::Ok, "Answer(Done)"),
-            entry(&format!("c0#1 Put(k0, {:?})", values[1]), second.0, second.1, ""),
-            entry("c1#0 Get(k0)", [8, 9], Answer::Ok, reply),
+            entry(&format!("c0#0 Put(k0, {:?})", values[0]), [1, 2], Answer::Ok, None),
+            entry(&format!("c0#1 Put(k0, {:?})", values[1]), second.0, second.1, None),
+            entry("c1#0 Get(k0)", [8, 9], Answer::Ok, found),
         ];
         let evidence = Evidence::new("wrong").text("key", "k0".to_owned()).value("possible values", [possible]);
         let culprit = Culprit::of(&entries, &evidence, 2, &[]);
@@ -138,11 +141,11 @@ mod tests {
     #[test]
     fn a_wrong_read_lacks_an_acknowledged_write_or_has_a_refused_one() {
         for values @ [first, second] in [["c0#0", "c0#1"], ["a", "b"]] {
-            let [old, new] = values.map(|value| format!("Answer(Value(Some({value:?})))"));
-            assert_eq!(judge(values, ([3, 4], Answer::Ok), second, &old), (Reason::Lost(1), false));
-            assert_eq!(judge(values, ([3, 4], Answer::Ok), second, "Answer(Value(None))"), (Reason::Lost(1), true));
-            assert_eq!(judge(values, ([3, 4], Answer::Fail), first, &new), (Reason::Refused(1), false));
-            assert_eq!(judge(values, ([1, 4], Answer::Ok), second, &old), (Reason::Other, false));
+            let [old, new] = values.map(|value| move || Some(Found::Value(value.to_owned())));
+            assert_eq!(judge(values, ([3, 4], Answer::Ok), second, old()), (Reason::Lost(1), false));
+            assert_eq!(judge(values, ([3, 4], Answer::Ok), second, Some(Found::Nothing)), (Reason::Lost(1), true));
+            assert_eq!(judge(values, ([3, 4], Answer::Fail), first, new()), (Reason::Refused(1), false));
+            assert_eq!(judge(values, ([1, 4], Answer::Ok), second, old()), (Reason::Other, false));
         }
     }
 
@@ -151,8 +154,8 @@ mod tests {
         let evidence = Evidence::new("wrong").text("key", "k0".to_owned());
         for (value, index, reason) in [("", 1, Reason::Lost(0)), ("+c0#0+c0#0", 0, Reason::Other)] {
             let entries = [
-                entry(r#"c0#0 Append(k0, "+c0#0")"#, [1, 2], Answer::Ok, "Answer(Length(10))"),
-                entry("c1#0 Get(k0)", [8, 9], Answer::Ok, &format!("Answer(Value(Some({value:?})))")),
+                entry(r#"c0#0 Append(k0, "+c0#0")"#, [1, 2], Answer::Ok, None),
+                entry("c1#0 Get(k0)", [8, 9], Answer::Ok, Some(Found::Value(value.to_owned()))),
             ];
             assert_eq!(
                 Culprit::of(&entries, &evidence, 0, &[1]),

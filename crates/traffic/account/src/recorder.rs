@@ -14,7 +14,7 @@ use seedstorm_model::process::site::Call;
 use seedstorm_model::property::Phase;
 
 use crate::connections::Connections;
-use crate::entry::{Account, Entry, Found, Impact, Kind, Topic, rounded};
+use crate::entry::{Account, Entry, Impact, Kind, Topic, rounded};
 use crate::faults;
 use crate::test_runs::TestRuns;
 use crate::text::{LONGEST, clipped};
@@ -106,7 +106,6 @@ impl Recorder {
                 let operation = self.operations.remove(id);
                 return self.finish(operation, record.at, record.answer());
             }
-            RecordKind::Reply => return self.note_reply(record.subject()),
             RecordKind::Invoke if !self.operations.contains_key(id) => {
                 let entry = Entry::new(Kind::Operation, place, clipped(record.detail.clone(), LONGEST));
                 self.operations.insert(id.to_owned(), self.timeline.add(Entry { is_unfinished: true, ..entry }));
@@ -179,11 +178,6 @@ impl Recorder {
         }
     }
 
-    fn note_reply(&mut self, (operation, reply): (&str, &str)) {
-        let Some(entry) = self.operations.get(operation).and_then(|&id| self.timeline.get(id)) else { return };
-        entry.topic = Topic::Operation { answer: None, found: Found::in_reply(reply) };
-    }
-
     /// Records the next captured event.
     pub fn capture(&mut self, Captured { at, node, event }: Captured) {
         match event {
@@ -228,6 +222,11 @@ impl Recorder {
                 if let Some(entry) = self.operations.get(&operation).and_then(|&id| self.timeline.get(id)) {
                     entry.node = Some(server);
                     entry.details = [format!("$ {command}"), output].map(|line| clipped(line, LONGEST)).into();
+                }
+            }
+            NodeEvent::Found { operation, found } => {
+                if let Some(entry) = self.operations.get(&operation).and_then(|&id| self.timeline.get(id)) {
+                    entry.topic = Topic::Operation { answer: None, found: Some(found) };
                 }
             }
             NodeEvent::Line(_) | NodeEvent::File(_) | NodeEvent::Exported(_) => {}

@@ -3,8 +3,21 @@
 use std::fmt::{self, Display, Write};
 use std::path::Path;
 
+use super::terminal::TextStyle;
+
 /// The colours and the basic styles of the reports of runs and of gates.
 pub(crate) const THEME: &str = include_str!("theme.css");
+
+/// The CSS class for text in this style.
+pub(crate) fn class(style: TextStyle) -> &'static str {
+    match style {
+        TextStyle::Plain | TextStyle::Heading => "plain",
+        TextStyle::Aside => "dim",
+        TextStyle::Good => "good",
+        TextStyle::Bad => "bad",
+        TextStyle::Warning => "warning",
+    }
+}
 
 /// Displays a value with the special characters of HTML escaped. Control characters except line breaks and tabs become
 /// U+FFFD.

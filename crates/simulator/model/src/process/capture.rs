@@ -74,6 +74,22 @@ pub enum NodeEvent {
         /// How it has ended, and what it has printed.
         output: String,
     },
+    /// Its reply has told a client what a key holds.
+    Found {
+        /// The id of the operation.
+        operation: String,
+        /// What the key holds.
+        found: Found,
+    },
+}
+
+/// What an operation has found in its key.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Found {
+    /// The key has no value.
+    Nothing,
+    /// This value.
+    Value(String),
 }
 
 /// When a test or a test command ran.

@@ -5,22 +5,12 @@ mod routes;
 use super::entry::{Content, Entry, Row, Severity};
 use super::report::{Limit, Report, ScenarioReport, Tables};
 use crate::report::assertions;
-use crate::report::html::{Escaped, THEME};
+use crate::report::html::{Escaped, THEME, class};
 use crate::report::run::{answer_page, explanation, race_page};
 use crate::report::terminal::{Table, TextStyle, clipped, count, plural, without_colours};
 
 /// Returns the address by which the report reaches a saved file.
 type Locate<'a> = &'a dyn Fn(&str) -> String;
-
-fn class(style: TextStyle) -> &'static str {
-    match style {
-        TextStyle::Plain | TextStyle::Heading => "plain",
-        TextStyle::Aside => "dim",
-        TextStyle::Good => "good",
-        TextStyle::Bad => "bad",
-        TextStyle::Warning => "warning",
-    }
-}
 
 fn table(title: &str, table: &Table) -> String {
     if table.is_empty() {

@@ -16,7 +16,7 @@ use super::explanation;
 use super::setup::{self, RunSetup};
 use super::summary;
 use super::verdict::{self, RunVerdict};
-use crate::report::html::{Escaped, THEME, filled};
+use crate::report::html::{Escaped, THEME, class, filled};
 use crate::report::phrases;
 use crate::report::terminal::TextFormat;
 use seedstorm_campaign::chances::Chance;
@@ -137,7 +137,7 @@ impl Page<'_> {
     fn headline(&self, title: Option<&str>) -> String {
         let absences = verdict::absences(self.run.runner, self.run.scenario);
         let (style, line) = verdict::headline(&absences, self.verdict, self.outcome, title);
-        format!("<h1 class=\"{}\">{}</h1>", format!("{style:?}").to_lowercase(), Escaped(line))
+        format!("<h1 class=\"{}\">{}</h1>", class(style), Escaped(line))
     }
 
     fn write_evidence(&self, page: &mut String) -> fmt::Result {

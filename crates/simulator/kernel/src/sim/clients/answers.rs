@@ -1,6 +1,7 @@
 //! What a client does with an answer.
 
 use super::{Attempt, Stage};
+use crate::capture;
 use crate::sim::Sim;
 use crate::sim::event::Event;
 use crate::sim::trace::RecordKind;
@@ -9,6 +10,7 @@ use seedstorm_base::rng::{content_hash, scale};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_history::operations::Answer;
 use seedstorm_model::process::Process;
+use seedstorm_model::process::capture::NodeEvent;
 use seedstorm_model::property::Properties;
 use seedstorm_model::workload::{ClientPolicy, Outcome, Step, Workload};
 
@@ -33,6 +35,11 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         self.counters.delivered += 1;
         let ends = [client, Endpoint::Node(from)];
         self.trace_message(RecordKind::Reply, ends, |_| Some(order), || format!("{id} {reply:?}"));
+        if capture::is_on()
+            && let Some(found) = W::found(&reply)
+        {
+            capture::report_at(self.now, from, NodeEvent::Found { operation: id.to_string(), found });
+        }
         let it = &mut self.clients.list[id.client.index()];
         match std::mem::replace(&mut it.stage, Stage::Idle) {
             Stage::Waiting(attempt) if attempt.id == id => match self.clients.workload.on_reply(id, &attempt.op, reply)
