@@ -23,7 +23,6 @@ mod selection;
 mod services;
 mod stepping;
 mod stopped;
-mod store;
 mod suite;
 mod test_clock;
 mod test_runs;
@@ -32,6 +31,7 @@ mod tests;
 mod traffic;
 mod trial_report;
 mod triggers;
+mod warm_up;
 
 use std::rc::Rc;
 
@@ -59,7 +59,6 @@ pub(crate) use selection::DEFAULT_TIMEOUT;
 pub use services::RECOVERY;
 use services::Services;
 use stepping::Stepped;
-use store::StoreStart;
 use test_clock::Activity;
 use test_runs::TestRuns;
 #[cfg(test)]
@@ -68,6 +67,7 @@ use traffic::TrafficRecorder;
 pub use traffic::TrafficReport;
 pub use trial_report::TrialReport;
 use triggers::Triggers;
+use warm_up::StoreStart;
 
 /// How long programs may take to report that the setup is complete, once all services are ready.
 const SETUP_WITHIN: Span = Span::secs(60);

@@ -1,10 +1,7 @@
 //! A node: a machine whose programs run, or clients.
 
 pub(crate) mod boot_cache;
-pub(crate) mod client_programs;
-pub(crate) mod server;
 mod store_clients;
-pub(crate) mod talker;
 
 use std::cell::RefCell;
 use std::fmt::{self, Debug};
@@ -35,6 +32,7 @@ use seedstorm_supervisor::Machine;
 
 use crate::clients::client::store::Progress;
 use crate::clients::client::{ClientConfig, Clients};
+use crate::clients::programs::ClientPrograms;
 use crate::clients::records::Records;
 use crate::clients::script::Script;
 use crate::context::RunContext;
@@ -44,9 +42,8 @@ use crate::launch::placeholders::Placement;
 use crate::launch::program::JudgedExits;
 use crate::launch::programs;
 use crate::node::boot_cache::{CachedServer, Cause, Host};
-use crate::node::client_programs::ClientPrograms;
-use crate::node::server::{BootParams, Server, TurnContext};
-use crate::node::talker::Talker;
+use crate::server::talker::Talker;
+use crate::server::{BootParams, Server, TurnContext};
 use crate::world::NodeWorld;
 use crate::world::volumes::Volumes;
 

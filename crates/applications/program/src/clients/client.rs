@@ -1,7 +1,7 @@
 //! Clients: each operation is a conversation with a server, in the protocol of its program.
 
 mod etcd;
-pub(crate) mod http;
+mod http;
 mod line;
 mod location;
 mod mariadb;

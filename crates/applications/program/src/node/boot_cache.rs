@@ -35,7 +35,7 @@ use crate::context::slowdowns::note_slowdown;
 use crate::context::{BootEvents, RunContext};
 use crate::facts::exit::ProgramExit;
 use crate::facts::fact::NodeFact;
-use crate::node::server::{BootParams, Server, ServerSnapshot, TurnContext, TurnEffects};
+use crate::server::{BootParams, Server, ServerSnapshot, TurnContext, TurnEffects};
 use crate::snapshots::recorded_writes::{PackedWrite, RecordedWrites, unpack};
 use crate::snapshots::{self, Kind, Stored};
 use crate::world::draws::machine_seed;

@@ -8,14 +8,14 @@ use seedstorm_application::settings::NetworkMode;
 use seedstorm_machine::files::Files;
 use seedstorm_model::process::Io;
 
-use super::client_programs::ClientPrograms;
-use super::server::Server;
-use super::talker::Talker;
 use super::{Config, Node, Role, invalid};
 use crate::clients::client::store::{Endpoint, Means, Processes, Progress, StoreClients};
+use crate::clients::programs::ClientPrograms;
 use crate::clients::records::Records;
 use crate::launch::placeholders::Placement;
 use crate::launch::programs;
+use crate::server::Server;
+use crate::server::talker::Talker;
 
 /// A node of clients is never cloned, so nothing else has this reference.
 pub(super) type Shared = Rc<RefCell<StoreClients>>;

@@ -11,8 +11,8 @@ use seedstorm_machine::net::{FIRST_DESCRIPTOR, Failure, Family};
 use seedstorm_model::protocol::ParamError;
 use seedstorm_supervisor::{Command, Draw, Helper, Machine, StartError, World};
 
-use crate::clients::client::http;
 use crate::facts::fact::{Fact, Pattern, shortened, unanswered};
+use crate::http;
 use crate::world::NodeWorld;
 
 /// How many bytes an answer may have. A longer one counts as none.
@@ -192,8 +192,8 @@ impl Inquiry {
         if !is_http {
             return is_closed.then_some(!self.received.is_empty());
         }
-        match http::response(&self.received, is_closed) {
-            Ok(Some(((_, body), _))) => {
+        match http::parse(&self.received, is_closed) {
+            Ok(Some((http::Response { body, .. }, _))) => {
                 self.received = body;
                 Some(true)
             }

@@ -7,7 +7,8 @@ use seedstorm_kv::kv::{Answer, Op, Value};
 use serde_json::{Value as Json, json};
 
 use super::line::Line;
-use super::{Failed, NO_SUCH_OPERATION, http};
+use super::{Failed, NO_SUCH_OPERATION};
+use crate::http;
 
 fn request(op: &Op) -> Option<Vec<u8>> {
     let key = BASE64_STANDARD.encode(op.key().0.to_string());
@@ -34,7 +35,7 @@ fn value_in(answer: &Json) -> Option<Value> {
 
 pub(super) async fn ask(line: &mut Line, op: &Op) -> Result<Answer, Failed> {
     line.send(&request(op).ok_or(NO_SUCH_OPERATION)?).await?;
-    let (status, body) = line.receive(http::response).await?;
+    let http::Response { status, body, .. } = line.receive(http::parse).await?;
     let (200, Ok(body)) = (status, serde_json::from_slice::<Json>(&body)) else {
         line.note_error(&format!("HTTP {status} {}", String::from_utf8_lossy(&body)));
         // A request that fails may still take effect.

@@ -7,7 +7,7 @@ use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_model::property::Evidence;
 
 use super::CachedServer;
-use crate::node::server::{Server, ServerSnapshot};
+use crate::server::{Server, ServerSnapshot};
 
 /// A snapshot of a server, with what the simulator asks of a server between its turns.
 pub(super) struct SavedServer {

@@ -11,8 +11,8 @@ use seedstorm_operations::{Call, Completion, excerpt};
 use serde_json::Value;
 
 use crate::facts::fact::{CLIENT_ENDED, Fact};
-use crate::node::server::Server;
-use crate::node::talker::Talker;
+use crate::server::Server;
+use crate::server::talker::Talker;
 
 const PROTOCOL: &str = r#"a client answers each line with one such as {"type": "done", "value": 7}, {"type": "failed"} or {"type": "unknown"}, and logs to standard error"#;
 

@@ -9,7 +9,7 @@ use seedstorm_supervisor::{Exit, Session};
 use crate::context::RunContext;
 use crate::facts::log::reason;
 use crate::launch::program::Program;
-use crate::node::server::Server;
+use crate::server::Server;
 use crate::world::draws::machine_seed;
 
 /// A process of a [server's](Self::machine) program.

@@ -5,6 +5,7 @@ mod computer;
 mod loops;
 mod orders;
 mod startup_checks;
+pub(crate) mod talker;
 mod turn;
 mod volumes;
 
