@@ -25,7 +25,7 @@ pub enum Task {
 /// An instruction for a machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Order {
-    /// Starts the program, or restarts it.
+    /// Starts the program, or restarts it. On a node of clients, it starts their warm-up.
     Start,
     /// Starts a command.
     Run(CommandId, Task),
@@ -121,13 +121,15 @@ pub struct Evaluation {
 /// Begins a further line in the message of an error. A newline there is text of the user's, and is shown escaped.
 pub const LINE_BREAK: &str = "\u{2028}";
 
-/// Why the clients of a store cannot test it.
+/// Why the clients did not get ready for the load.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct StoreProblem {
-    /// The field of the request that seems to be wrong, such as `put`.
-    pub field: &'static str,
+pub struct WarmUpFailure {
+    /// The path under `params` of the setting that seems to be wrong, such as `client.requests.put`.
+    pub setting: String,
     /// What is wrong, in a phrase without details.
     pub summary: &'static str,
+    /// What the user can do about it.
+    pub remedy: &'static str,
     /// The requests, and the answer of each server.
     pub exchanges: Vec<String>,
 }
@@ -145,8 +147,8 @@ pub enum Event {
     UsesSdk,
     /// A program reports that the setup is complete.
     SetupComplete,
-    /// The clients of a store have read back a write, or else say what they have tried.
-    StoreTried(Result<(), StoreProblem>),
+    /// The clients on a node are ready for the load, or else say what they have tried.
+    WarmedUp(Result<(), WarmUpFailure>),
     /// A program asks for a period without faults.
     StopFaults(Span),
     /// A program pauses the faults (`true`), or lets them go on (`false`).

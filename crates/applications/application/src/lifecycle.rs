@@ -3,7 +3,7 @@
 //! A [`Lifecycle`] is a state machine: it gets [events](Event) and returns [orders](Order). A run has these stages:
 //!
 //! 1. Services start, until all are ready and all jobs have finished. The tests for `first` run.
-//!    The runner of a suite loads its tests.
+//!    Clients warm up, if they need to. The runner of a suite loads its tests.
 //! 2. The shared boot ends. The `first_` command of a test template runs.
 //! 3. Faults begin, and with them the other tests.
 //! 4. The faults stop. The running tests end, and the services must recover.
@@ -67,7 +67,7 @@ use traffic::TrafficRecorder;
 pub use traffic::TrafficReport;
 pub use trial_report::TrialReport;
 use triggers::Triggers;
-use warm_up::StoreStart;
+use warm_up::WarmUp;
 
 /// How long programs may take to report that the setup is complete, once all services are ready.
 const SETUP_WITHIN: Span = Span::secs(60);
@@ -113,7 +113,7 @@ pub struct Lifecycle {
     faults: FaultControl,
     requests: Requests,
     stepped: Option<Stepped>,
-    store: Option<StoreStart>,
+    warm_up: Option<WarmUp>,
     measuring: Option<Box<Measuring>>,
     triggers: Option<Box<Triggers>>,
     last_test: LastTest,
@@ -141,7 +141,7 @@ impl Lifecycle {
             faults: FaultControl::new(application.shared_settings().quiet_after, plan.start()),
             requests: Requests::new(&application, plan),
             stepped: Stepped::of(&application),
-            store: StoreStart::of(&application),
+            warm_up: WarmUp::of(&application),
             measuring: Measuring::of(&application, purpose),
             triggers: Triggers::of(&application, plan),
             last_test: LastTest::default(),
@@ -186,7 +186,7 @@ impl Lifecycle {
             Event::SetupComplete if self.is_orchestrated() && !self.tests.runs_on(node) => {
                 self.agenda.report.is_set_up = true;
             }
-            Event::StoreTried(result) => self.store.iter_mut().for_each(|store| store.on_result(now, result)),
+            Event::WarmedUp(result) => self.warm_up.iter_mut().for_each(|it| it.on_result(now, result)),
             Event::SuiteReady(id) => self.on_suite_ready(*id),
             Event::TestProgress(progress) => {
                 self.show_progress_to_triggers(node, progress);
@@ -287,8 +287,8 @@ impl Lifecycle {
 
     /// The end of the fault period has ended a fault before its time.
     pub fn on_cut_short(&mut self, id: &str, lasted: Span, planned: Span) {
-        // The faults of a store go on until the end of its load.
-        if self.is_orchestrated() && self.store.is_none() {
+        // After a warm-up, the faults go on until the end of the load.
+        if self.is_orchestrated() && self.warm_up.is_none() {
             self.faults.on_cut_short(id, lasted, planned);
         }
     }
@@ -407,7 +407,7 @@ impl Lifecycle {
     fn work_on_stage(&mut self) -> Option<Stage> {
         let now = self.agenda.now;
         match self.stage {
-            Stage::Starting => (self.is_set_up() && self.asks_store(StoreStart::may_set_up)).then_some(Stage::First),
+            Stage::Starting => (self.is_set_up() && self.asks_warm_up(WarmUp::may_set_up)).then_some(Stage::First),
             Stage::First => {
                 self.agenda.report.tests_begin.get_or_insert(now);
                 let have_run = self.tests.run_first(false, &self.services, &mut self.agenda);
@@ -415,7 +415,7 @@ impl Lifecycle {
                 let needs_grace = !self.agenda.report.is_set_up;
                 let are_ready = have_run && self.services.are_ready(needs_grace, &mut self.agenda);
                 let have_started = are_ready && !self.services.release_next(&mut self.agenda);
-                (have_started && self.asks_store(StoreStart::is_ready)).then_some(Stage::Booted)
+                (have_started && self.asks_warm_up(WarmUp::is_ready)).then_some(Stage::Booted)
             }
             Stage::Booted => {
                 self.agenda.report.ready.get_or_insert(now);
@@ -441,9 +441,9 @@ impl Lifecycle {
         }
     }
 
-    /// Whether the start of a replicated store has got far enough, if the application is one.
-    fn asks_store(&mut self, question: fn(&mut StoreStart, &mut Ports, &mut Agenda) -> bool) -> bool {
-        self.store.as_mut().is_none_or(|store| question(store, &mut self.services.ports, &mut self.agenda))
+    /// Whether the warm-up has got far enough, if the clients need one.
+    fn asks_warm_up(&mut self, question: fn(&mut WarmUp, &mut Ports, &mut Agenda) -> bool) -> bool {
+        self.warm_up.as_mut().is_none_or(|it| question(it, &mut self.services.ports, &mut self.agenda))
     }
 
     fn is_set_up(&mut self) -> bool {
@@ -464,7 +464,7 @@ impl Lifecycle {
                 return true;
             }
         }
-        if self.store.is_some() {
+        if self.warm_up.is_some() {
             return true;
         }
         let has_clients = self.application.services.iter().any(|service| service.role == Role::Clients);

@@ -1,18 +1,17 @@
 //! A node: a machine whose programs run, or clients.
 
 pub(crate) mod boot_cache;
-mod store_clients;
+mod clients;
 
 use std::cell::RefCell;
 use std::fmt::{self, Debug};
 use std::rc::Rc;
 
 use seedstorm_application::event::Order;
-use seedstorm_application::secrets::Secrets;
 use seedstorm_application::settings::Settings;
 use seedstorm_application::spec::{self, Naming, SERVER_GROUP, StartUp};
 use seedstorm_base::ids::{NodeId, OpId};
-use seedstorm_base::rng::{RandomSource, RngKey, Seed, content_hash};
+use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::Span;
 use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
@@ -20,7 +19,7 @@ use seedstorm_kv::kv::{Op, Reply};
 use seedstorm_machine::alarm::Alarm;
 use seedstorm_machine::attempts::Attempts;
 use seedstorm_machine::files::{Files, Tree, is_in};
-use seedstorm_machine::net::{Segment, Sockets};
+use seedstorm_machine::net::Segment;
 use seedstorm_model::process::capture::{ExportedFile, Packet};
 use seedstorm_model::process::computer::Computer;
 use seedstorm_model::process::os::{MessagePlace, Moves, Strike};
@@ -30,11 +29,9 @@ use seedstorm_model::protocol::ParamError;
 use seedstorm_operations::{Judged, Judgement, Params};
 use seedstorm_supervisor::Machine;
 
-use crate::clients::client::store::Progress;
-use crate::clients::client::{ClientConfig, Clients};
-use crate::clients::programs::ClientPrograms;
 use crate::clients::records::Records;
 use crate::clients::script::Script;
+use crate::clients::{Attempt, Client};
 use crate::context::RunContext;
 use crate::facts::fact::NodeFact;
 use crate::launch::cluster::Cluster;
@@ -42,7 +39,7 @@ use crate::launch::placeholders::Placement;
 use crate::launch::program::JudgedExits;
 use crate::launch::programs;
 use crate::node::boot_cache::{CachedServer, Cause, Host};
-use crate::server::talker::Talker;
+use crate::node::clients::Platform;
 use crate::server::{BootParams, Server, TurnContext};
 use crate::world::NodeWorld;
 use crate::world::volumes::Volumes;
@@ -80,8 +77,7 @@ pub enum Timer {
 }
 
 enum Role {
-    Clients(Clients),
-    ClientPrograms(Box<Server>, ClientPrograms),
+    Clients(Platform, Box<dyn Client>),
     Server(Box<CachedServer>),
     /// A machine whose program the orchestrator has not started.
     Waiting,
@@ -93,7 +89,7 @@ impl Clone for Role {
         match self {
             Self::Server(server) => Self::Server(Box::new(server.copy())),
             Self::Waiting => Self::Waiting,
-            Self::Clients(_) | Self::ClientPrograms(..) => unreachable!("clients cannot be saved"),
+            Self::Clients(..) => unreachable!("clients cannot be saved"),
         }
     }
 }
@@ -111,8 +107,6 @@ pub struct Node {
     pub(crate) volumes: Rc<RefCell<Volumes>>,
     has_changed_volume: bool,
     attempts: Attempts,
-    /// The clients of a store, which use the sockets or the machine of its role.
-    store: Option<store_clients::Shared>,
 }
 
 fn invalid(why: ParamError) -> ! {
@@ -152,26 +146,6 @@ impl Role {
         params.choose_slot(TurnContext::of(io, false));
         Self::Server(Box::new(CachedServer::new(params, &disk.seen, forks)))
     }
-
-    fn clients(disk: &Files, io: &mut Io<'_, Node>) -> Self {
-        let (Config { settings, layout, .. }, cluster, node) = (io.config(), io.config().cluster(), io.me());
-        let placement = &Placement { node, layout, moves: io.conditions().moves };
-        if let Some(program) = programs::of_clients(settings, placement).unwrap_or_else(|why| invalid(why)) {
-            let machine = Talker::machine(program, &cluster.hosts, disk, io);
-            return Self::ClientPrograms(Box::new(machine), ClientPrograms::default());
-        }
-        let Settings { client, sql, plain_reads, .. } = Settings::clone(settings);
-        let with_port = |server| (server, cluster.application.service(server).settings.port);
-        let ports = settings.server_nodes(layout).into_iter().map(with_port).collect();
-        let secrets = Secrets::of(settings);
-        let (kind, sql) = (secrets.reveal_in(&client), secrets.reveal_in(&sql));
-        let config = Rc::new(ClientConfig { kind, sql, ports, plain_reads, secrets });
-        let mut sockets = Sockets::new(node, layout.len());
-        if cluster.is_client_on_localhost(node) {
-            sockets.set_topology(cluster.hosts.topology());
-        }
-        Self::Clients(Clients::new(config, sockets, cluster.hosts.clone(), io.config().script.values.clone()))
-    }
 }
 
 impl Node {
@@ -180,7 +154,7 @@ impl Node {
         match &mut self.role {
             Role::Server(server) => server.save(),
             Role::Waiting => Ok(()),
-            Role::Clients(_) | Role::ClientPrograms(..) => {
+            Role::Clients(..) => {
                 Err("the machines of the group \"client\" run a workload, whose clients cannot be copied".to_owned())
             }
         }
@@ -196,18 +170,13 @@ impl Node {
     fn running_server(&mut self) -> Option<&mut Server> {
         match &mut self.role {
             Role::Server(server) => Some(server.running()),
-            Role::ClientPrograms(machine, _) => Some(machine),
-            Role::Clients(_) | Role::Waiting => None,
+            Role::Clients(platform, _) => platform.machine_mut(),
+            Role::Waiting => None,
         }
     }
 
     /// Lets a server's programs run, or the clients go on, and passes on what they have done.
     fn turn(&mut self, cause: Cause, io: &mut Io<'_, Self>) {
-        if let (Some(store), Cause::Orders(orders)) = (&self.store, &cause)
-            && orders.contains(&Order::Start)
-        {
-            store.borrow_mut().warm_up(RngKey::new(Seed(io.choose(u64::MAX))).stream());
-        }
         match &mut self.role {
             Role::Server(server) => {
                 server.turn(cause, (&mut self.alarm, &self.volumes), io);
@@ -218,64 +187,8 @@ impl Node {
                     segment.answer_for_dead().into_iter().for_each(|answer| io.send(from, answer));
                 }
             }
-            Role::Clients(clients) => {
-                clients.sockets().begin_turn(io.now().0, &io.conditions());
-                match cause {
-                    Cause::Message(from, segment) => clients.receive(from, segment),
-                    Cause::Timer => clients.sockets().resend(),
-                    Cause::Boot | Cause::Orders(_) | Cause::Synced(_) | Cause::SyncFailed(..) => {}
-                }
-                self.serve_clients(io);
-            }
-            Role::ClientPrograms(machine, _) => {
-                machine.world().begin_turn(io.now().0, &io.conditions());
-                match cause {
-                    Cause::Boot | Cause::Orders(_) => {}
-                    Cause::Message(from, segment) => machine.receive(from, segment, io),
-                    Cause::Timer => machine.sockets().resend(),
-                    Cause::Synced(upto) => machine.synced(upto),
-                    Cause::SyncFailed(write, error) => machine.sync_failed(write, error, io.now().0),
-                }
-                self.serve_client_programs(io);
-            }
+            Role::Clients(..) => self.serve_clients(cause, io),
         }
-    }
-
-    fn serve_client_programs(&mut self, io: &mut Io<'_, Self>) {
-        let Role::ClientPrograms(machine, clients) = &mut self.role else { return };
-        machine.update_sockets(self.volumes.borrow_mut().sockets.take_news(io.me()));
-        let progress = match &self.store {
-            Some(store) => store_clients::turn(store, machine, &mut self.records, io),
-            None => Progress { wakes_at: machine.turn(io), ..Progress::default() },
-        };
-        self.volumes.borrow_mut().publish(io.me(), machine.publish_volumes());
-        let replies = if self.store.is_some() { progress.replies } else { clients.replies(machine) };
-        for fact in machine.take_node_facts().into_iter().chain(progress.event.map(NodeFact::Event)) {
-            fact.report(io);
-        }
-        self.alarm.end_turn(machine.sockets(), progress.wakes_at, Timer::Next, io);
-        pass_on(replies, &mut self.records, io);
-    }
-
-    fn serve_clients(&mut self, io: &mut Io<'_, Self>) {
-        let Role::Clients(clients) = &mut self.role else { return };
-        clients.sockets().begin_turn(io.now().0, &io.conditions());
-        clients.sockets().bound_ports = self.volumes.borrow_mut().sockets.take_news(io.me()).ports;
-        let progress = match &self.store {
-            _ if io.conditions().paused.is_some() => Progress::default(),
-            Some(store) => store.borrow_mut().go_on(io.now().0, &mut self.records),
-            None => Progress { replies: clients.go_on(&mut self.records), ..Progress::default() },
-        };
-        progress.event.into_iter().for_each(|event| NodeFact::Event(event).report(io));
-        pass_on(progress.replies, &mut self.records, io);
-        self.alarm.end_turn(&mut clients.sockets(), progress.wakes_at, Timer::Next, io);
-    }
-}
-
-fn pass_on(replies: Vec<(OpId, Reply)>, records: &mut Records, io: &mut Io<'_, Node>) {
-    for (id, reply) in replies {
-        records.reply(id, &reply);
-        io.reply(id, reply);
     }
 }
 
@@ -294,14 +207,13 @@ impl Process for Node {
 
     fn boot(disk: &Files, io: &mut Io<'_, Self>) -> Self {
         let application = &io.config().cluster().application;
-        let mut role = match application.start_up {
-            _ if application.service(io.me()).role == spec::Role::Clients => Role::clients(disk, io),
+        let role = match application.start_up {
+            _ if application.service(io.me()).role == spec::Role::Clients => clients::boot(disk, io),
             StartUp::Orchestrated => Role::Waiting,
             StartUp::WithMachine => Role::server(disk, &mut Volumes::default(), io),
         };
         let (alarm, records, orders, volumes, has_changed_volume, attempts) = Default::default();
-        let store = store_clients::attach(&mut role, disk, io);
-        let mut node = Self { role, alarm, records, orders, volumes, has_changed_volume, attempts, store };
+        let mut node = Self { role, alarm, records, orders, volumes, has_changed_volume, attempts };
         node.turn(Cause::Boot, io);
         node
     }
@@ -317,32 +229,15 @@ impl Process for Node {
     }
 
     fn on_request(&mut self, id: OpId, op: Op, io: &mut Io<'_, Self>) {
-        let servers = io.config().settings.server_nodes(&io.config().layout);
-        let mut random = self.attempts.random_for(id, io);
-        if let Some(store) = &self.store {
-            store.borrow_mut().begin((id, op), random);
-            return self.turn(Cause::Orders(Vec::new()), io);
+        let Role::Clients(platform, client) = &mut self.role else { return };
+        let (Config { settings, layout, script, .. }, cluster) = (io.config(), io.config().cluster());
+        let (servers, scripted) = (settings.server_nodes(layout), script.targets.get(&id).copied());
+        let attempt = Attempt { id, op, random: self.attempts.random_for(id, io), servers, scripted, cluster };
+        if let Some(machine) = platform.machine_mut() {
+            machine.world().begin_turn(io.now().0, &io.conditions());
         }
-        let drawn = servers[random.below(servers.len() as u64) as usize];
-        let server =
-            io.config().script.targets.get(&id).copied().filter(|_| !self.records.is_retry(id)).unwrap_or(drawn);
-        self.records.request(id, server, io.config().cluster().hosts.name_of(server));
-        match &mut self.role {
-            Role::Clients(clients) => {
-                clients.begin((id, op), server, random);
-                self.serve_clients(io);
-            }
-            Role::ClientPrograms(machine, clients) => {
-                machine.world().begin_turn(io.now().0, &io.conditions());
-                clients.begin(
-                    machine,
-                    (id, op),
-                    (server, io.config().cluster().application.service(server).settings.port),
-                );
-                self.serve_client_programs(io);
-            }
-            Role::Server(_) | Role::Waiting => {}
-        }
+        client.begin(attempt, platform.machine_mut(), &mut self.records);
+        self.serve_clients(Cause::Orders(Vec::new()), io);
     }
 
     fn on_synced(&mut self, upto: WriteId, io: &mut Io<'_, Self>) {
@@ -360,8 +255,8 @@ impl Process for Node {
     fn is_turn_atomic(&self) -> bool {
         // A crash must not lose the report of a loop, because real time may have ended that turn.
         let is_looping = match &self.role {
-            Role::Clients(..) | Role::Waiting => false,
-            Role::ClientPrograms(machine, _) => machine.is_looping(),
+            Role::Waiting => false,
+            Role::Clients(platform, _) => platform.machine().is_some_and(Server::is_looping),
             Role::Server(server) => server.server().is_some_and(Server::is_looping),
         };
         self.has_changed_volume || is_looping
@@ -369,16 +264,16 @@ impl Process for Node {
 
     fn time_ahead(&self) -> Option<Span> {
         match &self.role {
-            Role::Clients(..) | Role::Waiting => None,
-            Role::ClientPrograms(machine, _) => Some(machine.time_ahead()),
+            Role::Waiting => None,
+            Role::Clients(platform, _) => platform.machine().map(Server::time_ahead),
             Role::Server(server) => Some(server.time_ahead),
         }
     }
 
     fn fingerprint(&self) -> Option<u64> {
         match &self.role {
-            Role::Clients(..) | Role::Waiting => None,
-            Role::ClientPrograms(machine, _) => Some(machine.fingerprint()),
+            Role::Waiting => None,
+            Role::Clients(platform, _) => platform.machine().map(Server::fingerprint),
             Role::Server(server) => Some(server.fingerprint()),
         }
     }
@@ -399,9 +294,7 @@ impl Process for Node {
 
     fn last_error(&self) -> Option<String> {
         match &self.role {
-            Role::Clients(_) => self.records.last_error(),
-            Role::ClientPrograms(..) if self.store.is_some() => self.records.last_error(),
-            Role::ClientPrograms(machine, _) => machine.last_error(),
+            Role::Clients(platform, client) => client.last_error(platform.machine(), &self.records),
             Role::Server(server) => server.last_error(),
             Role::Waiting => None,
         }
@@ -411,14 +304,7 @@ impl Process for Node {
 
     fn last_messages(&mut self) -> Vec<(NodeId, Segment)> {
         match &mut self.role {
-            Role::Clients(clients) => {
-                clients.sockets().close_all();
-                clients.sockets().take_last_sent()
-            }
-            Role::ClientPrograms(machine, _) => {
-                machine.kill();
-                machine.sockets().take_last_sent()
-            }
+            Role::Clients(platform, _) => platform.kill(),
             Role::Server(server) => {
                 server.running().kill();
                 server.running().sockets().take_last_sent()
@@ -468,13 +354,10 @@ impl Process for Node {
     }
 
     fn strike(&mut self, strike: &Strike) -> bool {
-        match (&mut self.role, strike) {
-            (Role::Server(server), _) => server.strike(strike),
-            (Role::ClientPrograms(machine, _), _) => machine.strike(strike),
-            (Role::Clients(clients), &Strike::Reset { ref peers, silent, odds, drawn }) => {
-                clients.sockets().reset(peers, silent, odds, drawn)
-            }
-            (Role::Clients(_) | Role::Waiting, _) => false,
+        match &mut self.role {
+            Role::Clients(platform, _) => platform.strike(strike),
+            Role::Server(server) => server.strike(strike),
+            Role::Waiting => false,
         }
     }
 
@@ -513,8 +396,7 @@ impl Debug for Node {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut fields = f.debug_struct("Node");
         match &self.role {
-            Role::Clients(clients) => _ = fields.field("sockets", &*clients.sockets()),
-            Role::ClientPrograms(machine, _) => machine.describe(&mut fields),
+            Role::Clients(platform, _) => platform.describe(&mut fields),
             Role::Server(server) => server.server().into_iter().for_each(|server| server.describe(&mut fields)),
             Role::Waiting => _ = fields.field("program", &"not started"),
         }

@@ -1,5 +1,5 @@
-//! Brings a replicated store to the point at which faults can begin: its servers listen, its setup has run, and its
-//! clients have read back a write.
+//! Holds back the load and the faults for clients that need a warm-up. First the servers must listen and the setup must
+//! run. Then each node of clients is told to warm up, and reports when it is ready.
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{Span, Time};
@@ -8,7 +8,7 @@ use seedstorm_model::property::Evidence;
 use super::agenda::Agenda;
 use super::ports::Ports;
 use super::services::{LISTENS_SOON, RECOVERY};
-use crate::event::{LINE_BREAK, Order, StoreProblem};
+use crate::event::{LINE_BREAK, Order, WarmUpFailure};
 use crate::settings::When;
 use crate::spec::{Application, Role, Service};
 
@@ -20,7 +20,7 @@ const ELECTION: Span = Span::secs(3);
 const MARGIN: Span = Span::secs(1);
 
 #[derive(Clone)]
-pub(super) struct StoreStart {
+pub(super) struct WarmUp {
     servers: Vec<Service>,
     clients: Vec<NodeId>,
     has_setup: bool,
@@ -28,18 +28,20 @@ pub(super) struct StoreStart {
     waits_since: Option<Time>,
     listens_since: Option<Time>,
     is_tried: bool,
-    /// When each node of clients has read back a write.
+    /// When each node of clients has reported that it is ready.
     successes: Vec<Time>,
-    problem: Option<StoreProblem>,
+    problem: Option<WarmUpFailure>,
     failed_at: Option<Time>,
 }
 
-impl StoreStart {
+impl WarmUp {
     pub(super) fn of(application: &Application) -> Option<Self> {
         let settings = application.shared_settings();
         let clients = application.services.iter().filter(|service| service.role == Role::Clients);
         let servers = settings.server_nodes(&application.layout).into_iter();
-        settings.store_requests().filter(|_| settings.has_clients(&application.layout))?;
+        if !settings.client.needs_warm_up() || !settings.has_clients(&application.layout) {
+            return None;
+        }
         Some(Self {
             servers: servers.map(|node| application.service(node).clone()).collect(),
             clients: clients.map(|service| service.node).collect(),
@@ -53,7 +55,7 @@ impl StoreStart {
         })
     }
 
-    pub(super) fn on_result(&mut self, now: Time, result: &Result<(), StoreProblem>) {
+    pub(super) fn on_result(&mut self, now: Time, result: &Result<(), WarmUpFailure>) {
         match result {
             Ok(()) => self.successes.push(now),
             Err(problem) => self.problem = Some(problem.clone()),
@@ -79,7 +81,7 @@ impl StoreStart {
         may_begin
     }
 
-    /// Whether faults may begin. Ends the run if the store does not get that far.
+    /// Whether faults may begin. Ends the run if the servers or the clients do not get that far.
     pub(super) fn is_ready(&mut self, ports: &mut Ports, agenda: &mut Agenda) -> bool {
         let deadline = *self.waits_since.get_or_insert(agenda.now) + LISTENS_WITHIN;
         if !self.is_tried && self.closed(ports).next().is_none() {
@@ -103,8 +105,7 @@ impl StoreStart {
             return;
         }
         let (summary, path, remedy, mut lines) = if let Some(problem) = &self.problem {
-            let remedy = "check the request, the ports, and whether the store needs a setup command";
-            (problem.summary, format!("params.client.requests.{}", problem.field), remedy, problem.exchanges.clone())
+            (problem.summary, format!("params.{}", problem.setting), problem.remedy, problem.exchanges.clone())
         } else {
             let path = self.closed(ports).next().map(|server| server.path("port")).unwrap_or_default();
             let lines = self.closed(ports).map(|server| describe_ports(server, ports)).collect();

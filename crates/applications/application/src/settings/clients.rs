@@ -43,6 +43,14 @@ pub enum ClientKind {
     Requests(StoreRequests),
 }
 
+impl ClientKind {
+    /// Whether these clients have to get ready before the load and the faults begin.
+    #[must_use]
+    pub fn needs_warm_up(&self) -> bool {
+        matches!(self, Self::Requests(_))
+    }
+}
+
 /// The groups that clients send requests to.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]

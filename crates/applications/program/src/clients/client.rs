@@ -1,4 +1,4 @@
-//! Clients: each operation is a conversation with a server, in the protocol of its program.
+//! The built-in clients: each operation is a conversation with a server, in the protocol of its program.
 
 mod etcd;
 mod http;
@@ -14,24 +14,26 @@ mod versions;
 mod wrapped;
 mod zookeeper;
 
-use std::cell::RefMut;
 use std::collections::BTreeMap;
 use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 
 use seedstorm_application::secrets::Secrets;
-use seedstorm_application::settings::{ClientKind, Sql};
+use seedstorm_application::settings::{ClientKind, Settings, Sql};
 use seedstorm_base::ids::{NodeId, OpId};
 use seedstorm_base::rng::Stream;
 use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_kv::kv::{Answer, Op, Reply};
-use seedstorm_machine::hosts::Hosts;
-use seedstorm_machine::net::{Segment, Sockets};
 
 use super::records::Records;
-use line::{Line, Network};
+use super::script::Script;
+use super::{Attempt, Client, Progress};
+use crate::launch::cluster::Cluster;
+use crate::server::Server;
+use line::Line;
+pub(crate) use line::Network;
 use wrapped::Values;
 
 /// Why an operation has no answer. An error is [`Unclear`](Self::Unclear) unless the documents of its protocol say that
@@ -60,14 +62,14 @@ impl Failed {
 const NO_SUCH_OPERATION: Failed = Failed::Refused("the program has no such operation");
 
 /// The settings of the built-in clients.
-pub(crate) struct ClientConfig {
-    pub(crate) kind: ClientKind,
-    pub(crate) sql: Sql,
+struct ClientConfig {
+    kind: ClientKind,
+    sql: Sql,
     /// The port of each server.
-    pub(crate) ports: BTreeMap<NodeId, u16>,
-    pub(crate) plain_reads: bool,
+    ports: BTreeMap<NodeId, u16>,
+    plain_reads: bool,
     /// They are masked in the errors of servers.
-    pub(crate) secrets: Secrets,
+    secrets: Secrets,
 }
 
 impl ClientConfig {
@@ -92,7 +94,7 @@ impl ClientConfig {
             ClientKind::Mariadb => sql::ask(&self.sql, mariadb::Session(&mut line), op).await,
             // Not every server of HTTP allows another request on a connection.
             ClientKind::Http(requests) => return http::ask(requests, values, &mut line, op).await,
-            ClientKind::Program(_) | ClientKind::Requests(_) => unreachable!("such clients have roles of their own"),
+            ClientKind::Program(_) | ClientKind::Requests(_) => unreachable!("such clients have types of their own"),
         };
         answer.inspect(|_| line.keep())
     }
@@ -100,8 +102,8 @@ impl ClientConfig {
 
 type Conversation = Pin<Box<dyn Future<Output = Result<Answer, Failed>>>>;
 
-/// The clients on a node.
-pub(crate) struct Clients {
+/// The built-in clients on a node.
+pub(crate) struct BuiltInClients {
     config: Rc<ClientConfig>,
     network: Rc<Network>,
     values: Rc<Values>,
@@ -112,26 +114,22 @@ pub(crate) struct Clients {
     answered: Vec<&'static str>,
 }
 
-impl Clients {
-    /// `scripted` has the values that a script writes.
-    pub(crate) fn new(config: Rc<ClientConfig>, sockets: Sockets, hosts: Hosts, scripted: Vec<String>) -> Self {
-        let (network, values) =
-            (Rc::new(Network::new(sockets, hosts, config.secrets.clone())), Rc::new(Values::new(scripted)));
+impl BuiltInClients {
+    pub(crate) fn new(network: Rc<Network>, cluster: &Cluster, settings: &Settings, script: &Script) -> Self {
+        let with_port = |server| (server, cluster.application.service(server).settings.port);
+        let ports = settings.server_nodes(&cluster.application.layout).into_iter().map(with_port).collect();
+        let secrets = Secrets::of(settings);
+        let (kind, sql) = (secrets.reveal_in(&settings.client), secrets.reveal_in(&settings.sql));
+        let config = Rc::new(ClientConfig { kind, sql, ports, plain_reads: settings.plain_reads, secrets });
+        let values = Rc::new(Values::new(script.values.clone()));
         Self { config, network, values, open: Vec::new(), answered: Vec::new() }
     }
+}
 
-    pub(crate) fn sockets(&self) -> RefMut<'_, Sockets> {
-        self.network.sockets.borrow_mut()
-    }
-
-    /// A message has arrived.
-    pub(crate) fn receive(&self, from: NodeId, segment: Segment) {
-        // Only a socket that listens draws a number.
-        self.sockets().receive(from, segment, || 0);
-    }
-
-    /// Begins to ask a server.
-    pub(crate) fn begin(&mut self, (id, op): (OpId, Op), server: NodeId, random: Stream) {
+impl Client for BuiltInClients {
+    fn begin(&mut self, mut attempt: Attempt<'_>, _: Option<&mut Server>, records: &mut Records) {
+        let server = attempt.choose_server(records);
+        let Attempt { id, op, random, .. } = attempt;
         let (config, network, values) = (Rc::clone(&self.config), Rc::clone(&self.network), Rc::clone(&self.values));
         self.open.push((
             id,
@@ -141,8 +139,7 @@ impl Clients {
         ));
     }
 
-    /// Goes on with all operations as far as possible, and records their errors. Returns the replies.
-    pub(crate) fn go_on(&mut self, records: &mut Records) -> Vec<(OpId, Reply)> {
+    fn go_on(&mut self, _: u64, _: Option<&mut Server>, records: &mut Records) -> Progress {
         let mut replies = Vec::new();
         self.open.retain_mut(|(id, kind, server, conversation)| {
             let progress = conversation.as_mut().poll(&mut Context::from_waker(Waker::noop()));
@@ -172,7 +169,7 @@ impl Clients {
             false
         });
         self.network.close_disturbed();
-        replies
+        Progress { replies, ..Progress::default() }
     }
 }
 

@@ -10,6 +10,8 @@ use seedstorm_kv::kv::{Op, Reply};
 use seedstorm_operations::{Call, Completion, excerpt};
 use serde_json::Value;
 
+use super::records::Records;
+use super::{Attempt, Client, Progress};
 use crate::facts::fact::{CLIENT_ENDED, Fact};
 use crate::server::Server;
 use crate::server::talker::Talker;
@@ -19,8 +21,10 @@ const PROTOCOL: &str = r#"a client answers each line with one such as {"type": "
 /// After how many ends of a program that has done nothing it is taken as broken.
 const TRIES: u32 = 3;
 
+const HAS_MACHINE: &str = "client programs run on a machine";
+
 #[derive(Debug)]
-struct Client {
+struct Process {
     talker: Talker,
     /// The operation that it has not answered.
     open: Option<(OpId, Op)>,
@@ -29,7 +33,7 @@ struct Client {
 /// The clients on a [machine](Talker::machine), each with a process of its own.
 #[derive(Debug, Default)]
 pub struct ClientPrograms {
-    clients: BTreeMap<ClientId, Client>,
+    clients: BTreeMap<ClientId, Process>,
     /// Whether any has answered, and whether any has used the network.
     has_answered: bool,
     has_sent: bool,
@@ -45,7 +49,7 @@ impl ClientPrograms {
         line["client"] = id.client.0.into();
         line["server"] = machine.sockets().server_address(server, port).ip().to_string().into();
         let talker = match self.clients.remove(&id.client) {
-            Some(Client { talker, open: None }) => talker,
+            Some(Process { talker, open: None }) => talker,
             busy => {
                 if busy.is_some() && !self.has_answered {
                     let why =
@@ -61,7 +65,7 @@ impl ClientPrograms {
             }
         };
         talker.tell(machine, &line.to_string());
-        self.clients.insert(id.client, Client { talker, open: Some((id, op)) });
+        self.clients.insert(id.client, Process { talker, open: Some((id, op)) });
     }
 
     /// The replies of the machine's last turn. A client that has ended is a fact, and has no reply.
@@ -108,6 +112,22 @@ impl ClientPrograms {
             }
         }
         replies
+    }
+}
+
+impl Client for ClientPrograms {
+    fn begin(&mut self, mut attempt: Attempt<'_>, machine: Option<&mut Server>, records: &mut Records) {
+        let server = attempt.choose_server(records);
+        let port = attempt.cluster.application.service(server).settings.port;
+        Self::begin(self, machine.expect(HAS_MACHINE), (attempt.id, attempt.op), (server, port));
+    }
+
+    fn go_on(&mut self, _: u64, machine: Option<&mut Server>, _: &mut Records) -> Progress {
+        Progress { replies: self.replies(machine.expect(HAS_MACHINE)), ..Progress::default() }
+    }
+
+    fn last_error(&self, machine: Option<&Server>, _: &Records) -> Option<String> {
+        machine?.last_error()
     }
 }
 

@@ -95,7 +95,8 @@ impl NodeFact {
             Event::WroteSqlite => ("WroteSqlite", Vec::new()),
             Event::UsesSdk => ("UsesSdk", Vec::new()),
             Event::SetupComplete => ("SetupComplete", Vec::new()),
-            Event::StoreTried(result) => ("StoreTried", vec![result.is_ok().to_string()]),
+            // Digests cover this name.
+            Event::WarmedUp(result) => ("StoreTried", vec![result.is_ok().to_string()]),
             Event::StopFaults(span) => ("StopFaults", vec![span.to_string()]),
             Event::PauseFaults(is_paused) => ("PauseFaults", vec![is_paused.to_string()]),
             Event::Listening(ports) => ("Listening", ports.iter().map(u16::to_string).collect()),

@@ -25,8 +25,8 @@ const MOST_REDIRECTS: usize = 10;
 type Port = (NodeId, u16);
 
 /// What the clients on a node share.
-pub(super) struct Network {
-    pub(super) sockets: RefCell<Sockets>,
+pub(crate) struct Network {
+    pub(crate) sockets: RefCell<Sockets>,
     me: NodeId,
     hosts: Hosts,
     secrets: Secrets,
@@ -40,7 +40,7 @@ pub(super) struct Network {
 }
 
 impl Network {
-    pub(super) fn new(sockets: Sockets, hosts: Hosts, secrets: Secrets) -> Self {
+    pub(crate) fn new(sockets: Sockets, hosts: Hosts, secrets: Secrets) -> Self {
         let (opened, idle, errors, redirected) = Default::default();
         Self { me: sockets.me(), sockets: sockets.into(), hosts, secrets, opened, idle, errors, redirected }
     }

@@ -14,7 +14,7 @@ use std::task::{Context, Poll, Waker};
 
 use seedstorm_application::event::Event;
 use seedstorm_application::secrets::Secrets;
-use seedstorm_application::settings::StoreRequests;
+use seedstorm_application::settings::{Settings, StoreRequests};
 use seedstorm_base::ids::{ClientId, NodeId, OpId};
 use seedstorm_base::rng::Stream;
 use seedstorm_base::time::Span;
@@ -23,11 +23,13 @@ use seedstorm_kv::kv::{Answer, Op, Reply, Value};
 use seedstorm_model::process::capture::NodeEvent;
 use seedstorm_operations::{Params, Promise};
 
-use super::Clients;
 use crate::clients::records::Records;
+use crate::clients::{Attempt, Client, Progress};
+use crate::launch::cluster::Cluster;
+use crate::server::Server;
 use answers::{Response, Words, key_word};
-pub(crate) use channel::Endpoint;
-use channel::{Channel, Draws, NoAnswer, Request, Transport};
+pub(crate) use channel::Transport;
+use channel::{Channel, Draws, Endpoint, NoAnswer, Request};
 pub(crate) use processes::Processes;
 use warm_up::Knowledge;
 
@@ -224,77 +226,43 @@ impl Operation<'_> {
     }
 }
 
-/// How requests reach the servers: through the sockets of these clients, or as processes.
-pub(crate) enum Means<'a> {
-    Sockets(&'a Clients),
-    Commands(Rc<Processes>),
-}
-
-/// What the clients have done in a turn.
-#[derive(Default)]
-pub(crate) struct Progress {
-    pub(crate) replies: Vec<(OpId, Reply)>,
-    pub(crate) event: Option<Event>,
-    pub(crate) wakes_at: Option<u64>,
-}
-
 /// The clients of a store on one node.
 pub(crate) struct StoreClients {
     store: Rc<Store>,
     warm_up: Option<Work<Event>>,
     /// The latest operation of each client, unless it has ended.
     open: BTreeMap<ClientId, (OpId, Work<Reply>)>,
+    /// What they have done so far in this turn.
+    progress: Progress,
 }
 
 impl StoreClients {
     pub(crate) fn new(
         requests: &StoreRequests,
-        servers: Vec<Endpoint>,
-        means: Means<'_>,
-        (workload, secrets): (Rc<Params>, Secrets),
+        transport: Transport,
+        cluster: &Cluster,
+        node: NodeId,
+        settings: &Settings,
+        workload: &Rc<Params>,
     ) -> Self {
-        let transport = match means {
-            Means::Sockets(clients) => Transport::Sockets(Rc::clone(&clients.network)),
-            Means::Commands(processes) => Transport::Commands(processes),
-        };
+        let endpoint = |server| Endpoint::new(cluster, node, server);
+        let servers = settings.server_nodes(&cluster.application.layout).into_iter().map(endpoint).collect();
+        let (secrets, workload) = (Secrets::of(settings), Rc::clone(workload));
         let (now, wakes_at, known, words, next_writers, last_writer, results) = Default::default();
         let last_key = warm_up::KEY.to_owned().into();
         let channel = Channel { requests: requests.clone(), servers, transport, secrets, now, wakes_at };
         let store = Store { channel, workload, known, words, next_writers, last_writer, last_key, results };
-        Self { store: Rc::new(store), warm_up: None, open: BTreeMap::new() }
+        Self { store: Rc::new(store), warm_up: None, open: BTreeMap::new(), progress: Progress::default() }
     }
 
     /// The processes of its requests, if these are commands.
-    pub(crate) fn processes(&self) -> Option<Rc<Processes>> {
-        if let Transport::Commands(processes) = &self.store.channel.transport {
-            Some(Rc::clone(processes))
-        } else {
-            None
-        }
+    fn processes(&self) -> Option<&Processes> {
+        if let Transport::Commands(processes) = &self.store.channel.transport { Some(processes) } else { None }
     }
 
-    /// Begins to learn the answers of the store.
-    pub(crate) fn warm_up(&mut self, random: Stream) {
-        let store = Rc::clone(&self.store);
-        self.warm_up = Some(Box::pin(async move {
-            let result = warm_up::learn(&store.channel, Draws(random.into())).await;
-            Event::StoreTried(result.map(|known| _ = store.known.set(known)))
-        }));
-    }
-
-    /// Begins an operation. An earlier one of its client is abandoned.
-    pub(crate) fn begin(&mut self, (id, op): (OpId, Op), random: Stream) {
-        let store = Rc::clone(&self.store);
-        let work = async move {
-            let Some(known) = store.known.get() else { return Reply::Busy };
-            Operation { store: &store, known, id, draws: Draws(random.into()) }.carry_out(&op).await
-        };
-        self.open.insert(id.client, (id, Box::pin(work)));
-    }
-
-    /// Goes on with all operations as far as possible.
-    pub(crate) fn go_on(&mut self, now: u64, records: &mut Records) -> Progress {
-        let (channel, mut progress) = (&self.store.channel, Progress::default());
+    /// Goes on with the warm-up and with all operations as far as possible.
+    fn poll(&mut self, now: u64, records: &mut Records) {
+        let (channel, progress) = (&self.store.channel, &mut self.progress);
         let context = &mut Context::from_waker(Waker::noop());
         channel.now.set(now);
         if let Some(Poll::Ready(event)) = self.warm_up.as_mut().map(|work| work.as_mut().poll(context)) {
@@ -318,6 +286,46 @@ impl StoreClients {
         if let Transport::Sockets(network) = &channel.transport {
             network.close_disturbed();
         }
-        Progress { wakes_at: channel.wakes_at.take(), ..progress }
+        progress.wakes_at = channel.wakes_at.take();
+    }
+}
+
+impl Client for StoreClients {
+    /// Begins to learn the answers of the store.
+    fn warm_up(&mut self, random: Stream) {
+        let store = Rc::clone(&self.store);
+        self.warm_up = Some(Box::pin(async move {
+            let result = warm_up::learn(&store.channel, Draws(random.into())).await;
+            Event::WarmedUp(result.map(|known| _ = store.known.set(known)))
+        }));
+    }
+
+    /// Abandons an earlier operation of the same client.
+    fn begin(&mut self, Attempt { id, op, random, .. }: Attempt<'_>, _: Option<&mut Server>, _: &mut Records) {
+        let store = Rc::clone(&self.store);
+        let work = async move {
+            let Some(known) = store.known.get() else { return Reply::Busy };
+            Operation { store: &store, known, id, draws: Draws(random.into()) }.carry_out(&op).await
+        };
+        self.open.insert(id.client, (id, Box::pin(work)));
+    }
+
+    fn go_on(&mut self, now: u64, _: Option<&mut Server>, records: &mut Records) -> Progress {
+        self.poll(now, records);
+        let mut progress = std::mem::take(&mut self.progress);
+        if self.processes().is_some_and(Processes::need_update) {
+            progress.wakes_at = Some(now + 1);
+        }
+        progress
+    }
+
+    /// Starts the commands of new operations, so that they run in this turn.
+    fn before_programs(&mut self, now: u64, machine: &mut Server, records: &mut Records) {
+        self.poll(now, records);
+        self.processes().into_iter().for_each(|processes| processes.update(machine.machine()));
+    }
+
+    fn after_programs(&mut self, machine: &mut Server) {
+        self.processes().into_iter().for_each(|processes| processes.update(machine.machine()));
     }
 }

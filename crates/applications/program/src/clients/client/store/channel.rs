@@ -8,7 +8,8 @@ use std::rc::Rc;
 use std::task::Poll;
 
 use seedstorm_application::secrets::Secrets;
-use seedstorm_application::settings::{RequestKind, StoreRequests, command_words};
+use seedstorm_application::settings::{NetworkMode, RequestKind, StoreRequests, command_words};
+use seedstorm_application::spec::Service;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::{RandomSource, RngKey, Seed, Stream};
 use seedstorm_base::time::Span;
@@ -19,18 +20,30 @@ use super::processes::Processes;
 use crate::clients::client::line::{Line, Network};
 use crate::clients::client::redis::Said;
 use crate::clients::client::{Failed, fill, http, redis};
+use crate::launch::cluster::Cluster;
 
 /// A server, and how clients reach it.
-pub(crate) struct Endpoint {
-    pub(crate) node: NodeId,
-    pub(crate) name: String,
-    pub(crate) host: String,
-    pub(crate) port: u16,
+pub(super) struct Endpoint {
+    pub(super) node: NodeId,
+    pub(super) name: String,
+    host: String,
+    port: u16,
 }
 
-pub(super) enum Transport {
+impl Endpoint {
+    /// How the clients on the node `client` reach the server `node`.
+    pub(super) fn new(cluster: &Cluster, client: NodeId, node: NodeId) -> Self {
+        let Service { name, settings, .. } = cluster.application.service(node);
+        let is_local = cluster.is_client_on_localhost(client) && settings.network_mode == Some(NetworkMode::Host);
+        let host = if is_local { "127.0.0.1" } else { cluster.hosts.name_of(node) };
+        Self { node, name: name.clone(), host: host.to_owned(), port: settings.port }
+    }
+}
+
+/// How requests reach the servers.
+pub(crate) enum Transport {
     Sockets(Rc<Network>),
-    Commands(Rc<Processes>),
+    Commands(Processes),
 }
 
 /// A request with the words for its placeholders.

@@ -10,6 +10,8 @@ use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_supervisor::{Command, Exit, Helper, Machine, World};
 
+use crate::launch::program::Program;
+
 /// How many bytes of a command's output are kept.
 const LONGEST: usize = 1 << 20;
 
@@ -29,8 +31,12 @@ pub(crate) struct Processes {
 }
 
 impl Processes {
-    pub(crate) fn new(programs: BTreeMap<&'static str, Command>) -> Self {
-        Self { programs, all: RefCell::default() }
+    /// Takes the program of each request. Also returns a program for their machine, which sees the files of all.
+    pub(crate) fn new(programs: Vec<(&'static str, Program)>) -> (Program, Self) {
+        let mut first = programs[0].1.clone();
+        first.command.read_only.extend(programs[1..].iter().flat_map(|(_, it)| it.command.read_only.clone()));
+        let programs = programs.into_iter().map(|(field, program)| (field, program.command)).collect();
+        (first, Self { programs, all: RefCell::default() })
     }
 
     /// Runs the program of a request. Returns how it has ended, and its standard output and error.
@@ -43,12 +49,12 @@ impl Processes {
     }
 
     /// Whether [`update`](Self::update) would start or kill a process.
-    pub(crate) fn need_update(&self) -> bool {
+    pub(super) fn need_update(&self) -> bool {
         self.all.borrow().iter().any(|process| Rc::strong_count(process) == 1 || process.borrow().running.is_none())
     }
 
     /// Starts the new processes, collects the output of the others, and kills those for which nobody waits any more.
-    pub(crate) fn update(&self, machine: &mut Machine<impl World>) {
+    pub(super) fn update(&self, machine: &mut Machine<impl World>) {
         self.all.borrow_mut().retain(|shared| {
             let process = &mut *shared.borrow_mut();
             if Rc::strong_count(shared) == 1 {

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use seedstorm_application::event::StoreProblem;
+use seedstorm_application::event::WarmUpFailure;
 use seedstorm_base::time::Span;
 
 use super::answers::{Examples, Response};
@@ -51,7 +51,7 @@ struct WarmUp<'a> {
     exchanges: Vec<String>,
 }
 
-pub(super) async fn learn(channel: &Channel, draws: Draws) -> Result<Knowledge, StoreProblem> {
+pub(super) async fn learn(channel: &Channel, draws: Draws) -> Result<Knowledge, WarmUpFailure> {
     let mut warm_up = WarmUp { channel, draws, known: Knowledge::default(), words: 0, exchanges: Vec::new() };
     let writer = warm_up.await_writer().await?;
     warm_up.learn_writes(writer).await;
@@ -69,8 +69,13 @@ impl WarmUp<'_> {
         format!("{:x<length$}", format!("v0n{}", 99_999 - self.words))
     }
 
-    fn problem(&mut self, field: &'static str, summary: &'static str) -> StoreProblem {
-        StoreProblem { field, summary, exchanges: std::mem::take(&mut self.exchanges) }
+    fn problem(&mut self, field: &str, summary: &'static str) -> WarmUpFailure {
+        WarmUpFailure {
+            setting: format!("client.requests.{field}"),
+            summary,
+            remedy: "check the request, the ports, and whether the store needs a setup command",
+            exchanges: std::mem::take(&mut self.exchanges),
+        }
     }
 
     async fn ask(&mut self, request: Request<'_>, place: usize) -> Option<Response> {
@@ -125,7 +130,7 @@ impl WarmUp<'_> {
     }
 
     /// Returns the place of the first server that accepts a write.
-    async fn await_writer(&mut self) -> Result<usize, StoreProblem> {
+    async fn await_writer(&mut self) -> Result<usize, WarmUpFailure> {
         let places = 0..self.channel.servers.len();
         for pause in PAUSES_MS {
             self.exchanges.clear();
@@ -161,7 +166,7 @@ impl WarmUp<'_> {
     }
 
     /// Only a server that returns a value can show how a missing key differs from an error.
-    async fn learn_reads(&mut self) -> Result<(), StoreProblem> {
+    async fn learn_reads(&mut self) -> Result<(), WarmUpFailure> {
         self.exchanges.clear();
         self.known.all_read = true;
         for place in 0..self.channel.servers.len() {
@@ -184,7 +189,7 @@ impl WarmUp<'_> {
         Ok(())
     }
 
-    async fn learn_cas(&mut self, place: usize) -> Result<(), StoreProblem> {
+    async fn learn_cas(&mut self, place: usize) -> Result<(), WarmUpFailure> {
         // The second round shows which numbers in the answers vary.
         for _ in 0..2 {
             self.exchanges.clear();

@@ -1,0 +1,173 @@
+//! Makes the client of a node, and connects it to the simulator.
+
+use std::fmt::DebugStruct;
+use std::rc::Rc;
+
+use seedstorm_application::event::Order;
+use seedstorm_application::secrets::Secrets;
+use seedstorm_application::settings::ClientKind;
+use seedstorm_base::ids::OpId;
+use seedstorm_base::rng::{RngKey, Seed};
+use seedstorm_kv::kv::Reply;
+use seedstorm_machine::files::Files;
+use seedstorm_machine::net::{Sent, Sockets};
+use seedstorm_model::process::Io;
+use seedstorm_model::process::os::Strike;
+
+use super::boot_cache::Cause;
+use super::{Config, Node, Role, Timer, invalid};
+use crate::clients::client::store::{Processes, StoreClients, Transport};
+use crate::clients::client::{BuiltInClients, Network};
+use crate::clients::programs::ClientPrograms;
+use crate::clients::records::Records;
+use crate::clients::{Client, Progress};
+use crate::facts::fact::NodeFact;
+use crate::launch::placeholders::Placement;
+use crate::launch::program::Program;
+use crate::launch::programs;
+use crate::server::Server;
+use crate::server::talker::Talker;
+
+/// Makes the kind of client that the settings name.
+pub(super) fn boot(disk: &Files, io: &mut Io<'_, Node>) -> Role {
+    let (Config { settings, layout, script, workload, .. }, cluster, node) =
+        (io.config(), io.config().cluster(), io.me());
+    let placement = &Placement { node, layout, moves: io.conditions().moves };
+    let program = programs::of_clients(settings, placement).unwrap_or_else(|why| invalid(why));
+    let commands = programs::of_requests(settings, placement).unwrap_or_else(|why| invalid(why));
+    let store = |requests, transport| StoreClients::new(requests, transport, cluster, node, settings, workload);
+    match (&settings.client, program) {
+        (_, Some(program)) => on_machine(program, disk, io, ClientPrograms::default()),
+        (ClientKind::Requests(requests), _) if !commands.is_empty() => {
+            let (program, processes) = Processes::new(commands);
+            on_machine(program, disk, io, store(requests, Transport::Commands(processes)))
+        }
+        (ClientKind::Requests(requests), _) => on_sockets(io, |network| store(requests, Transport::Sockets(network))),
+        _ => on_sockets(io, |network| BuiltInClients::new(network, cluster, settings, script)),
+    }
+}
+
+fn on_machine(program: Program, disk: &Files, io: &mut Io<'_, Node>, client: impl Client + 'static) -> Role {
+    let machine = Talker::machine(program, &io.config().cluster().hosts, disk, io);
+    Role::Clients(Platform::Machine(Box::new(machine)), Box::new(client))
+}
+
+fn on_sockets<C: Client + 'static>(io: &Io<'_, Node>, make: impl FnOnce(Rc<Network>) -> C) -> Role {
+    let (config, cluster) = (io.config(), io.config().cluster());
+    let mut sockets = Sockets::new(io.me(), config.layout.len());
+    if cluster.is_client_on_localhost(io.me()) {
+        sockets.set_topology(cluster.hosts.topology());
+    }
+    let network = Rc::new(Network::new(sockets, cluster.hosts.clone(), Secrets::of(&config.settings)));
+    Role::Clients(Platform::Sockets(Rc::clone(&network)), Box::new(make(network)))
+}
+
+/// What a client runs on.
+pub(super) enum Platform {
+    /// Only sockets, which the client uses directly.
+    Sockets(Rc<Network>),
+    /// A machine, on which the client starts programs.
+    Machine(Box<Server>),
+}
+
+impl Platform {
+    pub(super) fn machine(&self) -> Option<&Server> {
+        if let Self::Machine(machine) = self { Some(machine) } else { None }
+    }
+
+    pub(super) fn machine_mut(&mut self) -> Option<&mut Server> {
+        if let Self::Machine(machine) = self { Some(machine) } else { None }
+    }
+
+    /// Closes all connections. Returns the segments that this sends.
+    pub(super) fn kill(&mut self) -> Sent {
+        match self {
+            Self::Sockets(network) => {
+                let mut sockets = network.sockets.borrow_mut();
+                sockets.close_all();
+                sockets.take_last_sent()
+            }
+            Self::Machine(machine) => {
+                machine.kill();
+                machine.sockets().take_last_sent()
+            }
+        }
+    }
+
+    /// Applies a fault, and returns whether it had an effect.
+    pub(super) fn strike(&mut self, strike: &Strike) -> bool {
+        match (self, strike) {
+            (Self::Sockets(network), &Strike::Reset { ref peers, silent, odds, drawn }) => {
+                network.sockets.borrow_mut().reset(peers, silent, odds, drawn)
+            }
+            (Self::Sockets(_), _) => false,
+            (Self::Machine(machine), _) => machine.strike(strike),
+        }
+    }
+
+    pub(super) fn describe(&self, fields: &mut DebugStruct<'_, '_>) {
+        match self {
+            Self::Sockets(network) => _ = fields.field("sockets", &*network.sockets.borrow()),
+            Self::Machine(machine) => machine.describe(fields),
+        }
+    }
+}
+
+impl Node {
+    /// Lets the clients go on, and passes on what they have done.
+    pub(super) fn serve_clients(&mut self, cause: Cause, io: &mut Io<'_, Self>) {
+        let Self { role: Role::Clients(platform, client), alarm, records, volumes, .. } = self else { return };
+        if matches!(&cause, Cause::Orders(orders) if orders.contains(&Order::Start)) {
+            client.warm_up(RngKey::new(Seed(io.choose(u64::MAX))).stream());
+        }
+        let (now, conditions) = (io.now().0, io.conditions());
+        let news = volumes.borrow_mut().sockets.take_news(io.me());
+        match platform {
+            Platform::Sockets(network) => {
+                let sockets = || network.sockets.borrow_mut();
+                sockets().begin_turn(now, &conditions);
+                match cause {
+                    // Only a socket that listens draws a number.
+                    Cause::Message(from, segment) => sockets().receive(from, segment, || 0),
+                    Cause::Timer => sockets().resend(),
+                    Cause::Boot | Cause::Orders(_) | Cause::Synced(_) | Cause::SyncFailed(..) => {}
+                }
+                sockets().bound_ports = news.ports;
+                let is_paused = conditions.paused.is_some();
+                let progress = if is_paused { Progress::default() } else { client.go_on(now, None, records) };
+                progress.event.into_iter().for_each(|event| NodeFact::Event(event).report(io));
+                pass_on(progress.replies, records, io);
+                alarm.end_turn(&mut sockets(), progress.wakes_at, Timer::Next, io);
+            }
+            Platform::Machine(machine) => {
+                machine.world().begin_turn(now, &conditions);
+                match cause {
+                    Cause::Boot | Cause::Orders(_) => {}
+                    Cause::Message(from, segment) => machine.receive(from, segment, io),
+                    Cause::Timer => machine.sockets().resend(),
+                    Cause::Synced(upto) => machine.synced(upto),
+                    Cause::SyncFailed(write, error) => machine.sync_failed(write, error, now),
+                }
+                machine.update_sockets(news);
+                client.before_programs(now, machine, records);
+                let programs_wake_at = machine.turn(io);
+                client.after_programs(machine);
+                volumes.borrow_mut().publish(io.me(), machine.publish_volumes());
+                let progress = client.go_on(now, Some(machine), records);
+                for fact in machine.take_node_facts().into_iter().chain(progress.event.map(NodeFact::Event)) {
+                    fact.report(io);
+                }
+                let wakes_at = programs_wake_at.into_iter().chain(progress.wakes_at).min();
+                alarm.end_turn(machine.sockets(), wakes_at, Timer::Next, io);
+                pass_on(progress.replies, records, io);
+            }
+        }
+    }
+}
+
+fn pass_on(replies: Vec<(OpId, Reply)>, records: &mut Records, io: &mut Io<'_, Node>) {
+    for (id, reply) in replies {
+        records.reply(id, &reply);
+        io.reply(id, reply);
+    }
+}
