@@ -118,9 +118,6 @@ pub struct Evaluation {
     pub details: String,
 }
 
-/// Begins a further line in the message of an error. A newline there is text of the user's, and is shown escaped.
-pub const LINE_BREAK: &str = "\u{2028}";
-
 /// Why the clients did not get ready for the load.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WarmUpFailure {

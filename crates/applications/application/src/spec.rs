@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use crate::settings::{Dependency, Healthcheck, NetworkMode, Settings, Test, When};
 
 /// The name of the protocol that runs applications.
-pub const PROTOCOL: &str = "program";
+pub const PROTOCOL: &str = seedstorm_kernel::runner::PROGRAM;
 /// The groups of that protocol. A scenario may add any number of its own.
 pub const GROUPS: &[&str] = &["client", "server", "*"];
 /// The index of the group `client` in a layout.

@@ -12,6 +12,7 @@ use std::rc::Rc;
 use seedstorm_base::distribution::Distribution;
 use seedstorm_base::json;
 use seedstorm_base::time::Span;
+use seedstorm_kernel::runner::Testing;
 use seedstorm_kernel::scenario::{Document, Reproducer, Scenario, ScenarioError, parse_settings};
 use serde_json::{Map, Value};
 
@@ -248,6 +249,19 @@ pub fn is_stepped(scenario: &Scenario) -> bool {
 #[must_use]
 pub fn is_suite(scenario: &Scenario) -> bool {
     scenario.params.get("suite").is_some_and(|suite| *suite == true)
+}
+
+/// How the scenario of an application runs its tests.
+#[must_use]
+pub fn testing(scenario: &Scenario) -> Testing {
+    let settings = read(&scenario.params).unwrap_or_default();
+    Testing {
+        is_suite: settings.suite,
+        judges_one_test: settings.only_test.is_some(),
+        is_stepped: is_stepped(scenario),
+        may_end_faults_early: settings.quiet_after.is_some(),
+        selected: settings.run_tests,
+    }
 }
 
 /// Whether a file is the scenario of an application, and has `params` that settings can be added to.

@@ -9,8 +9,8 @@ use seedstorm_base::time::Span;
 use crate::documents;
 use crate::field::{Field, duration};
 use crate::paths;
-use crate::place::Error;
 use crate::report::Report;
+use seedstorm_yaml::place::Error;
 
 /// Of these, `cache_to`, `isolation`, `provenance` and `sbom` cannot change the image, and are not read.
 #[rustfmt::skip]

@@ -7,10 +7,11 @@ use std::rc::Rc;
 use crate::dotenv::EnvFile;
 use crate::field::Field;
 use crate::merge::{self, Level};
-use crate::place::{Error, Place};
 use crate::report::Report;
-use crate::tree::{Kind, NODE_BYTES, Node, Origin, Variables};
-use crate::{paths, syntax, variables};
+use crate::{paths, variables};
+use seedstorm_yaml::place::{Error, Place};
+use seedstorm_yaml::syntax;
+use seedstorm_yaml::tree::{Kind, NODE_BYTES, Node, Origin, Variables};
 
 /// The longest chain of `include`, and of `extends`.
 const CHAIN_MAX: usize = 32;
@@ -69,7 +70,7 @@ impl<'a> Loader<'a> {
     /// Parses the documents of a file, substitutes variables and normalises services.
     fn parse(&mut self, text: Option<&str>, origin: Origin) -> Vec<Node> {
         let origin = Rc::new(origin);
-        let parsed = text.map(|text| syntax::documents(&origin, text, self.report));
+        let parsed = text.map(|text| syntax::documents(&origin, text, &self.report.expansion));
         let Some(mut documents) = parsed.and_then(|result| result.map_err(|error| self.report.error(error)).ok())
         else {
             self.is_incomplete = true;
@@ -158,7 +159,7 @@ impl<'a> Loader<'a> {
         };
         let outer = &item.node.origin.variables;
         let bytes = outer.iter().map(|(name, value)| NODE_BYTES + name.len() + value.len()).sum();
-        self.report.charge(bytes).map_err(|message| item.fail(&message)).ok()?;
+        self.report.expansion.charge(bytes).map_err(|message| item.fail(&message)).ok()?;
         let env_files = item.get("env_file").map(|field| field.one_or_more()).unwrap_or_default();
         let variables = self.variables(outer, &base, &env_files);
         self.merged(&files, &base, variables)
@@ -182,10 +183,14 @@ impl<'a> Loader<'a> {
     /// Returns a service of `document` merged over the services that it extends. `chain` holds those that extend it.
     fn extend(&mut self, document: &Node, name: &str, service: &Node, chain: &mut Vec<String>) -> Option<Node> {
         let field = Field { node: service, key: format!("services.{name}"), report: self.report };
-        if self.report.is_exhausted() {
+        if self.report.expansion.is_exhausted() {
             return None;
         }
-        self.report.charge(service.measure(field.key.len()).0).map_err(|message| field.fail(&message)).ok()?;
+        self.report
+            .expansion
+            .charge(service.measure(field.key.len()).0)
+            .map_err(|message| field.fail(&message))
+            .ok()?;
         let Some(extends) = field.get("extends") else { return Some(service.clone()) };
         let link = format!("{name} ({})", paths::clean(&document.origin.file));
         check_chain(chain, &link, &extends)?;

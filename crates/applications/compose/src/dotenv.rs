@@ -3,10 +3,10 @@
 use std::path::Path;
 
 use crate::paths;
-use crate::place::{Error, Place};
 use crate::report::Report;
-use crate::tree::Variables;
 use crate::variables::{Lookup, Substitution};
+use seedstorm_yaml::place::{Error, Place};
+use seedstorm_yaml::tree::Variables;
 
 /// An environment file and what it needs to be parsed.
 pub(crate) struct EnvFile<'a> {
@@ -48,7 +48,7 @@ impl EnvFile<'_> {
             return split_line(rest).1;
         }
         let Some(rest) = rest.strip_prefix(['=', ':']) else {
-            let value = (self.outer)(name).filter(|value| self.report.charge(value.len()).is_ok());
+            let value = (self.outer)(name).filter(|value| self.report.expansion.charge(value.len()).is_ok());
             variables.extend(value.map(|value| (name.to_owned(), value)));
             return split_line(rest).1;
         };

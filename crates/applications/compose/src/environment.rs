@@ -7,7 +7,7 @@ use std::path::Path;
 use crate::dotenv::EnvFile;
 use crate::field::Field;
 use crate::paths;
-use crate::tree::{Kind, Style, Variables};
+use seedstorm_yaml::tree::{Kind, Style, Variables};
 
 /// Returns the variables of a service, and the names of those without a value. A missing file is only a warning if the
 /// service is inactive.
@@ -66,7 +66,7 @@ fn declared<'a>(service: &Field<'a>) -> BTreeMap<&'a str, Option<String>> {
     for (name, field) in environment.entries() {
         let value = match &field.node.kind {
             _ if field.node.is_null() => field.node.origin.variables.get(name).and_then(|value| {
-                field.report.charge(value.len()).map_err(|message| field.fail(&message)).ok()?;
+                field.report.expansion.charge(value.len()).map_err(|message| field.fail(&message)).ok()?;
                 Some(field.report.secrets.conceal(name, value))
             }),
             Kind::Scalar(text, Style::Plain) => Some(reformat(text).unwrap_or_else(|| text.clone())),

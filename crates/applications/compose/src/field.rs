@@ -3,9 +3,9 @@
 use seedstorm_base::time::Span;
 
 use crate::paths;
-use crate::place::{Error, child_key};
 use crate::report::Report;
-use crate::tree::{Kind, Node, Style};
+use seedstorm_yaml::place::{Error, child_key};
+use seedstorm_yaml::tree::{Kind, Node, Style};
 
 /// A node with its key path.
 #[derive(Clone)]

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::place::{Error, Place};
+use seedstorm_yaml::place::{Error, Place};
 
 /// How many services a warning names for each key.
 const SERVICES_SHOWN: usize = 4;

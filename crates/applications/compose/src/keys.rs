@@ -5,8 +5,8 @@ mod table;
 use crate::field::Field;
 use crate::ignored::{Ignored, Reason};
 use crate::model::{Mount, Source};
-use crate::place::{Error, child_key};
-use crate::tree::Kind;
+use seedstorm_yaml::place::{Error, child_key};
+use seedstorm_yaml::tree::Kind;
 use table::{HARMLESS_OPTIONS, RULES, Rule, harmless_values};
 
 /// The keys of one service that do not take effect.

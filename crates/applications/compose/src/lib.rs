@@ -1,7 +1,7 @@
-//! Reads YAML and Docker Compose files into a typed model. Each error names its file, line and key.
+//! Reads Docker Compose files into a typed model. Each error names its file, line and key.
 //!
 //! [`load`] follows the steps of Docker Compose: it parses each file, substitutes variables, resolves `include` and
-//! `extends`, merges the files, and then checks types and references. [`yaml::parse`] reads any other YAML file.
+//! `extends`, merges the files, and then checks types and references.
 //! [`translate`] turns a project into a scenario, and [`Suite`] adds the machines that run a test command.
 
 mod build;
@@ -12,7 +12,6 @@ mod environment;
 mod field;
 mod files;
 mod ignored;
-mod indent;
 mod keys;
 mod lifecycle;
 mod machine;
@@ -22,7 +21,6 @@ mod mounts;
 mod network;
 mod only;
 mod paths;
-mod place;
 mod procfile;
 mod project;
 mod proposal;
@@ -37,29 +35,27 @@ mod stage;
 mod stored_secrets;
 mod suite;
 mod suite_proposal;
-mod syntax;
 #[cfg(test)]
 mod tests;
 mod toolchain;
 mod translation;
-mod tree;
 mod variables;
 mod volumes;
 mod words;
 mod workflow;
 mod working_tree;
-pub mod yaml;
 
 pub use build::Build;
 pub use files::{FILE_NAMES, SETTINGS_FILE, file_in, files_of, own_file};
 pub use model::{Attachment, Dependency, Healthcheck, Mount, Options, Project, Service, Source};
-pub use place::{Error, Place, Places};
+
 pub use procfile::{Procfile, StartLine, is_procfile};
 pub use project::load;
 pub use proposal::{MARIADB_SCRIPT, POSTGRES_SCRIPT, Proposal};
 pub use scenario::translate;
 pub use secrets::read_secret_file;
 pub use seedstorm_application::settings::Dependency as Condition;
+pub use seedstorm_yaml::{Error, Place, Places};
 pub use settings::{COMMON_KEYS, OWN_KEYS, PROJECT_KEYS, SCENARIO_KEYS};
 pub use stored_secrets::{defines_secret, read_secrets};
 pub use suite::{Suite, restore_host};

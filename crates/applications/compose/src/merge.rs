@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::mem;
 
 use crate::paths;
-use crate::tree::{Kind, Node, Tag};
+use seedstorm_yaml::tree::{Kind, Node, Tag};
 
 /// Where a node is in a Compose file, as far as that affects merging.
 #[derive(Clone, Copy, PartialEq)]

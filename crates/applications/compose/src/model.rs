@@ -15,7 +15,7 @@ use serde_json::Value;
 
 use crate::build::Build;
 use crate::ignored::Ignored;
-use crate::place::{Error, Places};
+use seedstorm_yaml::place::{Error, Places};
 
 /// What a project depends on besides its files.
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -10,8 +10,8 @@ use crate::field::Field;
 use crate::ignored::{Ignored, Reason};
 use crate::model::{Mount, Source, Storage, Volume};
 use crate::network::declaration;
-use crate::place::Error;
 use crate::{merge, paths};
+use seedstorm_yaml::place::Error;
 
 #[rustfmt::skip]
 const VOLUME_KEYS: &[&str] = &[
@@ -160,7 +160,7 @@ impl Reader<'_> {
         if item.is_map() {
             item.check_keys(&["source", "target", "uid", "gid", "mode"]);
         }
-        if item.report.is_exhausted() {
+        if item.report.expansion.is_exhausted() {
             return None;
         }
         let name = if item.is_map() { item.require("source")?.text()? } else { item.text()? };
@@ -181,7 +181,7 @@ impl Reader<'_> {
             return None;
         };
         if let Source::Text(text) | Source::Bind(text) = &source {
-            item.report.charge(text.len()).map_err(|message| item.fail(&message)).ok()?;
+            item.report.expansion.charge(text.len()).map_err(|message| item.fail(&message)).ok()?;
         }
         let target = merge::file_target(section, item.text_of("target").as_deref().unwrap_or(name));
         // As in Docker, a file of the host keeps its own mode and owner.

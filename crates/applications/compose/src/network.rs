@@ -10,8 +10,8 @@ use seedstorm_application::settings::{NetworkMode, PublishedPort};
 use crate::field::Field;
 use crate::lifecycle;
 use crate::model::Attachment;
-use crate::place::Error;
-use crate::tree::{Kind, Node};
+use seedstorm_yaml::place::Error;
+use seedstorm_yaml::tree::{Kind, Node};
 
 #[rustfmt::skip]
 const ATTACHMENT_KEYS: &[&str] = &[
@@ -117,7 +117,7 @@ pub(crate) fn extra_hosts(service: &Field) -> Vec<(String, String)> {
         match item.node.text().and_then(|text| text.split_once('=').or(text.split_once(':'))) {
             Some((name, addresses)) if !name.is_empty() && name.len() <= 255 && !addresses.is_empty() => {
                 for address in addresses.split(',') {
-                    if let Err(message) = item.report.charge(name.len() + 64) {
+                    if let Err(message) = item.report.expansion.charge(name.len() + 64) {
                         item.fail(&message);
                         return hosts;
                     }

@@ -6,9 +6,9 @@ use seedstorm_base::suggest::unknown_name;
 
 use crate::field::Field;
 use crate::lifecycle;
-use crate::place::{Error, Place};
 use crate::report::Report;
-use crate::tree::{Kind, Node};
+use seedstorm_yaml::place::{Error, Place};
+use seedstorm_yaml::tree::{Kind, Node};
 
 /// Returns the named services with their dependencies, or `None` if no service is named. `stated` replaces the setting
 /// `only` of the files.

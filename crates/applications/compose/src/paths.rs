@@ -5,8 +5,8 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use crate::report::Report;
-use crate::syntax::{FILE_BYTES_MAX, FILE_TOO_LARGE};
-use crate::tree::Origin;
+use seedstorm_yaml::syntax::{FILE_BYTES_MAX, FILE_TOO_LARGE};
+use seedstorm_yaml::tree::Origin;
 
 /// Removes `.`, `..` and repeated slashes as far as possible.
 pub(crate) fn clean(path: &str) -> String {
@@ -44,9 +44,9 @@ pub(crate) fn on_host(directory: &Path, path: &str) -> PathBuf {
 /// Reads a file in UTF-8, or in UTF-16 with a byte order mark, and converts its line endings to `\n`.
 pub(crate) fn read(path: &Path, report: &Report) -> io::Result<String> {
     let mut bytes = Vec::new();
-    report.charge(4096).map_err(io::Error::other)?;
+    report.expansion.charge(4096).map_err(io::Error::other)?;
     File::open(path)?.take(FILE_BYTES_MAX as u64 + 1).read_to_end(&mut bytes)?;
-    report.charge(bytes.len()).map_err(io::Error::other)?;
+    report.expansion.charge(bytes.len()).map_err(io::Error::other)?;
     if bytes.len() > FILE_BYTES_MAX {
         return Err(io::Error::other(FILE_TOO_LARGE));
     }

@@ -10,9 +10,9 @@ use serde_json::{Map, Value, json};
 
 use crate::dotenv::EnvFile;
 use crate::paths;
-use crate::place::{Error, Place};
 use crate::report::Report;
 use crate::secrets::Collector;
+use seedstorm_yaml::place::{Error, Place};
 
 /// Each line gets a machine.
 const MOST_LINES: usize = 200;

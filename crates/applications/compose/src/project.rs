@@ -4,17 +4,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
+use seedstorm_yaml::expansion::TOO_LARGE;
+use seedstorm_yaml::syntax;
 use serde_json::Value;
 
 use crate::documents::Loader;
 use crate::field::Field;
 use crate::merge::{self, Level};
 use crate::model::{Options, Project, Service};
-use crate::place::{Error, Place, Places};
-use crate::report::{Report, TOO_LARGE};
+use crate::report::Report;
 use crate::secrets::Collector;
-use crate::tree::{Node, Origin, Variables};
-use crate::{lifecycle, mounts, only, paths, service, syntax, variables};
+use crate::{lifecycle, mounts, only, paths, service, variables};
+use seedstorm_yaml::place::{Error, Place, Places};
+use seedstorm_yaml::tree::{Node, Origin, Variables};
 
 /// The top-level sections that declare resources, each with the keys of a declaration besides the common ones.
 const RESOURCES: [(&str, &[&str]); 4] = [
@@ -28,7 +30,7 @@ const RESOURCES: [(&str, &[&str]); 4] = [
 ///
 /// # Errors
 /// All errors that can be found at once, up to 500, sorted by position. Each file has the limits of
-/// [`yaml::parse`](crate::yaml::parse), except that the 64 MiB apply to the whole project.
+/// [`yaml::parse`](seedstorm_yaml::parse), except that the 64 MiB apply to the whole project.
 pub fn load(files: &[PathBuf], options: &Options) -> Result<Project, Vec<Error>> {
     load_with((None, files), directory_of(files), options, &Rc::default())
 }
@@ -76,7 +78,7 @@ pub(crate) fn load_with(
         }
         tree = Some(base);
     }
-    let tree = tree.filter(|_| !loader.is_incomplete && !report.is_exhausted());
+    let tree = tree.filter(|_| !loader.is_incomplete && !report.expansion.is_exhausted());
     let project = tree.and_then(|tree| {
         let root = Field { node: &tree, key: String::new(), report: &report };
         let selected = only::select(&root, options.only.as_deref(), &profiles);
@@ -85,7 +87,7 @@ pub(crate) fn load_with(
     let mut errors = report.errors.take();
     if errors.is_empty() {
         let message = match project {
-            _ if report.is_exhausted() => TOO_LARGE,
+            _ if report.expansion.is_exhausted() => TOO_LARGE,
             Some(project) => return Ok(project),
             None => "expected a Compose file with the key `services`",
         };
@@ -152,7 +154,7 @@ fn project_name(texts: &[(PathBuf, Option<String>)], directory: &Path, variables
     let report = Report::default();
     let mut name = None;
     for text in texts.iter().filter_map(|(_, text)| text.as_ref()).filter(|text| text.contains("name")) {
-        for document in syntax::documents(&origin, text, &report).unwrap_or_default() {
+        for document in syntax::documents(&origin, text, &report.expansion).unwrap_or_default() {
             let Some(mut node) = document.get("name").cloned() else { continue };
             variables::substitute(&mut node, "name", &report);
             name = node.text().filter(|text| !text.is_empty()).map(str::to_owned).or(name);

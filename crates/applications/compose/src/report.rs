@@ -1,20 +1,16 @@
 //! Collects errors and warnings, and limits how much data a small input can expand to.
 
-use std::cell::{Cell, RefCell};
+use std::cell::RefCell;
 use std::rc::Rc;
 
 use seedstorm_base::suggest::closest_name;
+use seedstorm_yaml::expansion::{Expansion, TOO_LARGE};
 
-use crate::place::Error;
 use crate::secrets::Collector;
+use seedstorm_yaml::place::Error;
 
-/// The most bytes that aliases, variables, `extends`, `include` and `env_file` together may expand to.
-const EXPANDED_BYTES_MAX: usize = 64 << 20;
 /// The most errors, and the most warnings, that are kept.
 const MESSAGES_MAX: usize = 500;
-/// The message for input that exceeds [`EXPANDED_BYTES_MAX`].
-pub(crate) const TOO_LARGE: &str =
-    "the input takes more than 64 MiB once aliases, variables and other files are expanded; repeat less of it";
 
 /// The errors, warnings and secrets so far, and the number of bytes that have been produced.
 #[derive(Default)]
@@ -22,7 +18,7 @@ pub(crate) struct Report {
     pub(crate) errors: RefCell<Vec<Error>>,
     pub(crate) warnings: RefCell<Vec<Error>>,
     pub(crate) secrets: Rc<Collector>,
-    bytes: Cell<usize>,
+    pub(crate) expansion: Expansion,
 }
 
 impl Report {
@@ -45,16 +41,6 @@ impl Report {
                 list.retain(|message| !is_unwanted(message));
             }
         }
-    }
-
-    /// Counts `bytes` against the limit. Call it before allocating them.
-    pub(crate) fn charge(&self, bytes: usize) -> Result<(), String> {
-        self.bytes.set(self.bytes.get().saturating_add(bytes));
-        if self.is_exhausted() { Err(TOO_LARGE.to_owned()) } else { Ok(()) }
-    }
-
-    pub(crate) fn is_exhausted(&self) -> bool {
-        self.bytes.get() > EXPANDED_BYTES_MAX
     }
 
     /// Returns `; did you mean "…"?` or nothing. The search is bounded, because edit distances take quadratic time.

@@ -10,14 +10,14 @@ use serde_json::{Map, Value, json};
 
 use crate::machine::Machine;
 use crate::model::{Options, Project};
-use crate::place::Error;
 use crate::project::{directory_of, load_with};
 use crate::report::Report;
 use crate::secrets::Collector;
 use crate::settings::{AllOverrides, COMMON_KEYS, Key, PROJECT_KEYS, SCENARIO_KEYS, Setting, names_in};
 use crate::translation::{Translation, as_list};
-use crate::tree::Node;
 use crate::{dotenv, files, ignored, selection, volumes};
+use seedstorm_yaml::place::Error;
+use seedstorm_yaml::tree::Node;
 
 /// How many containers a project may have.
 const MOST_CONTAINERS: u64 = 200;

@@ -7,8 +7,8 @@ use seedstorm_application::settings::Dependency as Condition;
 use seedstorm_base::suggest::unknown_name;
 
 use crate::model::{Healthcheck, Project, Service};
-use crate::place::Error;
 use crate::settings::{AllOverrides, Overrides};
+use seedstorm_yaml::place::Error;
 
 fn looks_like_test(name: &str, service: &Service, project: &Project) -> bool {
     let mut conditions = project.services.values().filter_map(|other| other.depends_on.get(name));

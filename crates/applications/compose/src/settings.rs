@@ -6,7 +6,7 @@ use seedstorm_base::suggest::unknown_name;
 use serde_json::{Map, Value};
 
 use crate::model::Project;
-use crate::place::{Error, Place, Places, child_key};
+use seedstorm_yaml::place::{Error, Place, Places, child_key};
 
 /// The settings of a project that become fields of the scenario.
 #[rustfmt::skip]

@@ -9,11 +9,11 @@ use serde_json::Value;
 
 use crate::dotenv::EnvFile;
 use crate::paths;
-use crate::place::{Error, Place};
 use crate::report::Report;
 use crate::secrets::read_secret_file;
-use crate::tree::Variables;
 use crate::variables::Lookup;
+use seedstorm_yaml::place::{Error, Place};
+use seedstorm_yaml::tree::Variables;
 
 /// How often the secrets are read at most. One can refer to another that is read after it.
 const MOST_PASSES: usize = 4;

@@ -14,15 +14,15 @@ use seedstorm_application::stored::layer_of;
 use serde_json::{Map, Value, json};
 
 use crate::model::Project;
-use crate::place::Error;
 use crate::report::Report;
 use crate::secrets::Collector;
 use crate::settings::{AllOverrides, names_in};
 use crate::translation::Translation;
-use crate::tree::{Kind, Node, Tag, Variables};
 use crate::working_tree::{MANIFESTS, entries, text};
 use crate::{project, scenario, workflow};
 use plan::Plan;
+use seedstorm_yaml::place::Error;
+use seedstorm_yaml::tree::{Kind, Node, Tag, Variables};
 pub use stored::restore_host;
 
 /// The settings that describe the faults and the verdict of `gate`.

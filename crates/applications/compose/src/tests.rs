@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use seedstorm_base::time::Span;
+use seedstorm_yaml as yaml;
 use serde_json::json;
 
 use crate::*;

@@ -6,8 +6,8 @@ use seedstorm_application::stored::Layer;
 use serde_json::{Value, json};
 
 use crate::model::Project;
-use crate::place::{Error, Places};
 use crate::settings::Key;
+use seedstorm_yaml::place::{Error, Places};
 
 /// A scenario, with the place from which each of its settings comes.
 #[derive(Clone, Debug)]

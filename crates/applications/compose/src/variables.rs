@@ -2,10 +2,10 @@
 
 use seedstorm_application::secrets::{credentials_in, is_plain_name, is_secret_name};
 
-use crate::place::{Error, child_key};
 use crate::report::Report;
-use crate::tree::{Kind, Node, Style};
 use crate::{paths, words};
+use seedstorm_yaml::place::{Error, child_key};
+use seedstorm_yaml::tree::{Kind, Node, Style};
 
 const NESTING_MAX: usize = 16;
 const MALFORMED: &str =
@@ -105,7 +105,7 @@ impl Substitution<'_> {
         }
         let value = (self.lookup)(name).filter(|value| !(rest.starts_with(':') && value.is_empty()));
         self.report.secrets.add_use(name);
-        self.report.charge(value.as_ref().map_or(32, String::len))?;
+        self.report.expansion.charge(value.as_ref().map_or(32, String::len))?;
         let mut rest = rest.strip_prefix(':').unwrap_or(rest).chars();
         match (rest.next(), value) {
             (None | Some('-' | '?'), Some(value)) => output.push_str(&spell(name, &value)),

@@ -17,13 +17,14 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use seedstorm_base::suggest::unknown_name;
+use seedstorm_yaml::syntax;
 
 use crate::field::Field;
 use crate::report::Report;
-use crate::tree::{Kind, Node, Origin, Variables};
 use crate::working_tree::text;
-use crate::{merge, paths, syntax};
+use crate::{merge, paths};
 use contexts::{Contexts, text_of};
+use seedstorm_yaml::tree::{Kind, Node, Origin, Variables};
 
 /// Where a repository has its workflows.
 pub(crate) const DIRECTORY: &str = ".github/workflows";
@@ -53,7 +54,8 @@ pub(crate) struct Request<'a> {
 fn parse(file: &Path, report: &Report) -> Result<Option<Node>, String> {
     let content = paths::read(file, report).map_err(|error| paths::unreadable(file, &error))?;
     let origin = Rc::new(Origin { file: text(file), base: ".".to_owned(), ..Origin::default() });
-    let Ok(documents) = syntax::documents(&origin, &content, report).map_err(|error| report.error(error)) else {
+    let Ok(documents) = syntax::documents(&origin, &content, &report.expansion).map_err(|error| report.error(error))
+    else {
         return Ok(None);
     };
     let workflow = documents.into_iter().find(|document| document.get("jobs").is_some());

@@ -12,8 +12,8 @@ use seedstorm_model::fault::{AfterFact, FaultEntry, FaultKind, Reseed};
 use seedstorm_model::process::ClusterLayout;
 
 use crate::aim::{is_free, strike_at_once};
-use crate::explicit::with_explicit_plan;
 use crate::profile::restarts;
+use seedstorm_kernel::scenario::with_explicit_plan;
 
 /// From how many plans of its scenario a trunk takes its faults at most, and how many faults are enough.
 const SAMPLED_PLANS: u64 = 64;

@@ -9,7 +9,6 @@
 mod aim;
 pub mod anchors;
 pub mod branch;
-pub mod explicit;
 pub mod frontier;
 mod moments;
 mod profile;

@@ -15,8 +15,9 @@ use seedstorm_application::spec::PROTOCOL;
 use seedstorm_application::stored::{Layer, add_project, find_project, include_files};
 use seedstorm_base::atomic_file::parent_directory;
 use seedstorm_base::json;
-use seedstorm_compose::{self as compose, Translation, yaml};
+use seedstorm_compose::{self as compose, Translation};
 use seedstorm_kernel::scenario::{Document, Origin, ScenarioError, unreadable_error};
+use seedstorm_yaml as yaml;
 use serde_json::{Map, Value};
 
 use variables::environment;

@@ -57,10 +57,10 @@ pub use scenario_file::text;
 use search::Search;
 use seedstorm_base::rng::{Digest, Ratio};
 use seedstorm_base::time::{Span, Time};
+use seedstorm_kernel::scenario::with_explicit_plan;
 use seedstorm_kernel::scenario::{Reproducer, Scenario};
 use seedstorm_kernel::sim::Failure;
 use seedstorm_model::fault::FaultEntry;
-use seedstorm_search::explicit::with_explicit_plan;
 pub use suite::remaining_tests;
 
 /// The budget of a search.

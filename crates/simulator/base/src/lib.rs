@@ -11,6 +11,7 @@ pub mod json;
 pub mod own_output;
 pub mod rng;
 pub mod secret_names;
+pub mod shorten;
 pub mod suggest;
 pub mod survival;
 pub mod time;

@@ -36,7 +36,7 @@ pub use crate::panics::{fail, give_up, panic_text};
 use crate::scenario::{Document, Environment, ProtocolSchema, Scenario, ScenarioError};
 use crate::sim::{Outcome, REPETITION, Sim, Tracer};
 use find::with_known;
-pub use find::{absent_engine, runner_for, runner_named};
+pub use find::{PROGRAM, absent_engine, runner_for, runner_named};
 use inspection::Inspection;
 pub use lockstep::FirstDifference;
 pub use observe::{NodeSnapshot, StateObserver};
@@ -110,27 +110,25 @@ pub struct Capabilities {
     pub has_files: bool,
 }
 
+/// How a concrete scenario runs its tests. It has its default for a scenario without tests.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Testing {
+    /// Each test has its own verdict, and the tests decide how long a run lasts.
+    pub is_suite: bool,
+    /// Only one test can fail the run.
+    pub judges_one_test: bool,
+    /// The tests are frozen between their requests, so that a single call can be broken.
+    pub is_stepped: bool,
+    /// The faults may end early, so that they do not meet the final checks of a test.
+    pub may_end_faults_early: bool,
+    /// The names of the tests that run, if it selects some.
+    pub selected: Option<Vec<String>>,
+}
+
 /// A protocol in the form in which commands use it.
-///
-/// What is known of a protocol is a value, [`info`](Runner::info). An implementation gives either this value or each of
-/// its parts; the others follow.
 pub trait Runner: Sync {
     /// What is known of it.
-    fn info(&self) -> ProtocolInfo {
-        let Names { roles, facts, messages } = self.names();
-        ProtocolInfo {
-            name: self.name(),
-            about: self.about(),
-            groups: self.groups(),
-            bugs: self.bugs(),
-            roles,
-            facts,
-            messages,
-            sometimes: self.sometimes(),
-            leader_role: self.leader(),
-            ..ProtocolInfo::default()
-        }
-    }
+    fn info(&self) -> ProtocolInfo;
     /// Its name in scenario files.
     fn name(&self) -> &'static str {
         self.info().name
@@ -253,6 +251,11 @@ pub trait Runner: Sync {
     /// A setting is invalid.
     fn narrow(&self, _scenario: &mut Scenario, _seed: Seed) -> Result<bool, ScenarioError> {
         Ok(false)
+    }
+
+    /// How a concrete scenario runs its tests.
+    fn testing(&self, _scenario: &Scenario) -> Testing {
+        Testing::default()
     }
 
     /// The names that reports give the nodes of a scenario.

@@ -9,6 +9,7 @@ mod document;
 mod environment;
 mod error;
 mod explain;
+mod explicit;
 mod explore;
 #[doc(hidden)]
 pub mod fault_defaults;
@@ -34,7 +35,8 @@ use serde_json::{Map, Value};
 pub use boot::Boot;
 pub use document::{Document, Origin, ProtocolCheck, unreadable_error};
 pub use environment::{Environment, FilePosition};
-pub use error::ScenarioError;
+pub use error::{LINE_BREAK, ScenarioError};
+pub use explicit::with_explicit_plan;
 pub use explore::{Explore, TimerBudget, Timing};
 pub use nodes::{GroupSize, Nodes};
 pub use open_settings::open_settings;

@@ -7,9 +7,9 @@ use seedstorm_wire::CallKind;
 use crate::comparison::Comparison;
 use crate::record::{StepCall, is_mutating};
 use crate::reference::is_sql;
-use crate::shorten;
 use crate::tables::{key_of, may_be_written_by};
-use crate::view::{RaceCall, RaceView, Role};
+use seedstorm_base::shorten;
+use seedstorm_model::race::{RaceCall, RaceView, Role};
 
 /// How many calls a view has, and how many characters each.
 const MOST_CALLS: usize = 40;

@@ -5,9 +5,9 @@ mod judgement;
 
 use serde::{Deserialize, Serialize};
 
-use crate::view::RaceView;
-pub use gap::{Gap, some_of};
+pub use gap::Gap;
 pub use judgement::{Unjudged, WriteRoute};
+use seedstorm_model::race::RaceView;
 
 /// A rule that judges a run with a broken call. Reports list findings in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

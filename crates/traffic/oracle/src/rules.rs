@@ -23,11 +23,11 @@ use seedstorm_model::property::{Evidence, Violation};
 
 use crate::comparison::Comparison;
 use crate::experiment::{Procedure, UsualWrite};
-use crate::label::Label;
 use crate::results::{CallFinding, Injection, Rule};
 use crate::rows::{ABSENT, NULL, items};
 use crate::script::{Cell, Order, Place};
-use crate::shorten;
+use seedstorm_base::shorten;
+use seedstorm_model::label::Label;
 
 pub use no_recovery::is_suspect;
 pub use stuck_retry::is_worth_retrying;

@@ -3,12 +3,13 @@
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{Span, Time};
+use seedstorm_kernel::scenario::LINE_BREAK;
 use seedstorm_model::property::Evidence;
 
 use super::agenda::Agenda;
 use super::ports::Ports;
 use super::services::{LISTENS_SOON, RECOVERY};
-use crate::event::{LINE_BREAK, Order, WarmUpFailure};
+use crate::event::{Order, WarmUpFailure};
 use crate::settings::When;
 use crate::spec::{Application, Role, Service};
 

@@ -8,12 +8,12 @@ use serde_json::Value;
 
 use super::plan::{Command, Plan};
 use crate::compile;
-use crate::place::Error;
 use crate::settings::names_in;
 use crate::toolchain::{Toolchain, is_executable, mount, show_repository};
 use crate::translation::Translation;
 use crate::words::{join, quote};
 use crate::working_tree::{TREE, WorkingTree, real, relative};
+use seedstorm_yaml::place::Error;
 
 pub(super) fn add_machines(plan: &Plan, out: &mut Translation) -> Result<(), Error> {
     let test = plan.command.as_ref().filter(|_| plan.service.is_none() && plan.exec.is_none());

@@ -9,14 +9,14 @@ use serde_json::{Map, Value};
 use super::Suite;
 use crate::dotenv::{self, EnvFile};
 use crate::model::Project;
-use crate::place::Places;
 use crate::report::Report;
 use crate::secrets::Collector;
 use crate::settings::Key;
-use crate::tree::Variables;
 use crate::workflow::Job;
 use crate::working_tree::{WorkingTree, relative, text};
 use crate::{paths, words};
+use seedstorm_yaml::place::Places;
+use seedstorm_yaml::tree::Variables;
 
 /// The value of an option or of a setting.
 pub(super) struct Stated {

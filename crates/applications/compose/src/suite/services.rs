@@ -9,10 +9,10 @@ use serde_json::{Value, json};
 
 use super::plan::{Command, Plan, Stated};
 use crate::model::Project;
-use crate::place::Error;
 use crate::selection::{self, is_stated_test};
 use crate::settings::{AllOverrides, Key, Setting};
 use crate::suite_proposal::test_command;
+use seedstorm_yaml::place::Error;
 
 /// The settings of a project that describe its own tests, which a command replaces.
 const OF_OWN_TESTS: [&str; 6] = ["checks", "client", "servers", "sometimes", "test", "workload"];

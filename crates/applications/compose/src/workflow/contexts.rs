@@ -12,8 +12,8 @@ use super::value::{child, is_true, property_mut, text};
 use super::{Request, matrix};
 use crate::field::Field;
 use crate::report::Report;
-use crate::tree::{Kind, Node, Style, Tag, Variables, typed};
 use crate::working_tree::TREE;
+use seedstorm_yaml::tree::{Kind, Node, Style, Tag, Variables, typed};
 
 /// `-e` gives a value to a property of these contexts, as in `-e matrix.postgres=16`.
 const SETTABLE: [&str; 7] = ["github.", "inputs.", "matrix.", "needs.", "runner.", "steps.", "strategy."];

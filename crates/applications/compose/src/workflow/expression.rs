@@ -47,7 +47,7 @@ impl Evaluator<'_> {
             }
             Expression::Call(function, arguments) => self.call(*function, arguments)?,
         };
-        self.report.charge(size(&value))?;
+        self.report.expansion.charge(size(&value))?;
         Ok(value)
     }
 
@@ -86,7 +86,7 @@ impl Evaluator<'_> {
         } else {
             self.evaluate(start)?
         };
-        self.report.charge(size(&start))?;
+        self.report.expansion.charge(size(&start))?;
         let mut found = vec![&start];
         for key in &keys {
             found = match key {
@@ -106,7 +106,7 @@ impl Evaluator<'_> {
             Function::Case => self.case(arguments)?,
             Function::Contains => match (argument(0)?, argument(1)?) {
                 (Value::Array(items), wanted) => {
-                    self.report.charge(items.len().saturating_mul(size(&wanted)))?;
+                    self.report.expansion.charge(items.len().saturating_mul(size(&wanted)))?;
                     items.iter().any(|item| self.compare(item, &wanted) == Some(Equal)).into()
                 }
                 (whole, part) => folded(whole).contains(&folded(part)).into(),
@@ -117,7 +117,7 @@ impl Evaluator<'_> {
             Function::Join => match argument(0)? {
                 Value::Array(items) => {
                     let separator = if arguments.len() > 1 { text(&argument(1)?) } else { ",".to_owned() };
-                    self.report.charge(items.len().saturating_mul(separator.len()))?;
+                    self.report.expansion.charge(items.len().saturating_mul(separator.len()))?;
                     items.iter().map(text).collect::<Vec<_>>().join(&separator).into()
                 }
                 other => text(&other).into(),
@@ -174,7 +174,7 @@ impl Evaluator<'_> {
         if json.trim().is_empty() {
             return Ok(Value::Null);
         }
-        self.report.charge(json.len().saturating_mul(size_of::<Value>()))?;
+        self.report.expansion.charge(json.len().saturating_mul(size_of::<Value>()))?;
         serde_json::from_str(json).map_err(|error| format!("expected JSON as the argument of fromJSON: {error}"))
     }
 }

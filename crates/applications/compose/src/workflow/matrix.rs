@@ -75,7 +75,12 @@ pub(super) fn choose(field: &Field, chosen: &Value) -> Option<Value> {
     for (name, _) in entries {
         axes.extend(matrix[name].as_array().filter(|it| !it.is_empty()).map(|values| Axis { name, values }));
     }
-    field.report.charge(count(&axes).saturating_mul(matrix.to_string().len())).map_err(|why| field.fail(&why)).ok()?;
+    field
+        .report
+        .expansion
+        .charge(count(&axes).saturating_mul(matrix.to_string().len()))
+        .map_err(|why| field.fail(&why))
+        .ok()?;
     let is_chosen = |combination: &Value| chosen.is_null() || is_match(chosen, combination);
     combinations(&axes, &matrix["exclude"], &matrix["include"]).into_iter().find(is_chosen).or_else(|| {
         // The user may try a version that the workflow does not list.

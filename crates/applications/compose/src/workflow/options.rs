@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use crate::field::Field;
-use crate::tree::{Kind, Node};
 use crate::working_tree::TREE;
+use seedstorm_yaml::tree::{Kind, Node};
 
 type Keys = BTreeMap<String, Node>;
 

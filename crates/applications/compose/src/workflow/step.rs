@@ -9,7 +9,7 @@ use super::contexts::Contexts;
 use crate::field::Field;
 use crate::paths;
 use crate::report::Report;
-use crate::tree::Node;
+use seedstorm_yaml::tree::Node;
 
 /// Words that only start the program after them, as in `bundle exec rspec`.
 const LAUNCHERS: [&str; 14] =

@@ -5,7 +5,7 @@ use std::rc::Rc;
 use super::{Job, Request, read};
 use crate::report::Report;
 use crate::secrets::Collector;
-use crate::tree::Variables;
+use seedstorm_yaml::tree::Variables;
 
 /// Reads the only job of a workflow. `given` has the values of `-e`, and then `--` and the command, if any.
 fn load(workflow: &str, given: &str) -> (Job, Report) {

@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 
 use serde_json::{Map, Value};
 
-use crate::tree::NODE_BYTES;
+use seedstorm_yaml::tree::NODE_BYTES;
 
 /// Only `false`, `null`, zero and the empty string are false. The string `'false'` is true.
 pub(super) fn is_true(value: &Value) -> bool {

@@ -13,7 +13,7 @@ use seedstorm_base::rng::{Digest, Seed, Seeds};
 use seedstorm_kernel::activity;
 use seedstorm_kernel::runner::live::{self, LiveRun};
 use seedstorm_kernel::runner::setup_mistake::run_checked;
-use seedstorm_kernel::runner::{Capabilities, FirstDifference, RunOptions, RunResult, Runner, TypedScenario};
+use seedstorm_kernel::runner::{Capabilities, FirstDifference, RunOptions, RunResult, Runner, Testing, TypedScenario};
 use seedstorm_kernel::scenario::{Environment, ProtocolSchema, Scenario, ScenarioError, parse_settings};
 use seedstorm_model::fault::{FaultKind, FaultPlan};
 use seedstorm_model::process::anchor::Route;
@@ -266,6 +266,10 @@ impl Runner for ProgramRunner {
         }
         let has_changed = cluster_faults::narrow(scenario, seed)? | long_partition::narrow(scenario, seed)?;
         Ok(large_suite::narrow(scenario, seed)? || has_changed)
+    }
+
+    fn testing(&self, scenario: &Scenario) -> Testing {
+        if self.has_applications { stored::testing(scenario) } else { Testing::default() }
     }
 
     fn node_names(&self, scenario: &Scenario) -> NodeNames {

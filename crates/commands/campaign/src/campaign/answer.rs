@@ -5,7 +5,7 @@
 use seedstorm_base::time::Time;
 use seedstorm_model::failure::FailureCause;
 use seedstorm_model::property::Evidence;
-use seedstorm_oracle::view::RaceView;
+use seedstorm_model::race::RaceView;
 use serde::{Deserialize, Serialize};
 
 /// What has failed, how the run differs from a passing one, and what has caused that.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use seedstorm_base::json;
-use seedstorm_oracle::label::Label;
+use seedstorm_model::label::Label;
 use seedstorm_oracle::results::{AttemptEnd, CallFinding, CallResults, Gap, Injection, PointResult, Rule};
 use serde::{Deserialize, Serialize};
 

@@ -14,8 +14,8 @@ use seedstorm_kernel::runner::TightTimeout;
 use seedstorm_kernel::sim::{Failure, FailureIdentity, FailureKind};
 use seedstorm_model::explain::Explanation;
 use seedstorm_model::failure::FailureCause;
+use seedstorm_model::label::Label;
 use seedstorm_model::property::Evidence;
-use seedstorm_oracle::label::Label;
 
 /// The signature of a failure: what went wrong, without details of a single run.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

@@ -11,8 +11,8 @@ use seedstorm_campaign::accept;
 use seedstorm_campaign::calls::{self, Certainty, Enumerated, EnumerationOptions, Observer, Progress, SeedEnd};
 use seedstorm_campaign::campaign::call_summary::{CallCounts, Incomplete, has_no_point};
 use seedstorm_kernel::scenario::Reproducer;
+use seedstorm_model::label::Label;
 use seedstorm_oracle::history::JointCoverage;
-use seedstorm_oracle::label::Label;
 use seedstorm_oracle::results::{CallFinding, CallResults, Rule};
 
 use super::budget::TimeLimit;

@@ -5,11 +5,13 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use seedstorm_application::spec::PROTOCOL;
+use seedstorm_application::stored;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::{Digest, Seed, Seeds};
 use seedstorm_built_in::BUILT_IN;
 use seedstorm_campaign::campaign::Job;
 use seedstorm_kernel::activity;
+use seedstorm_kernel::runner::Testing;
 use seedstorm_kernel::runner::{FirstDifference, RunOptions, RunResult, Runner};
 use seedstorm_kernel::scenario::{Document, ProtocolSchema, Scenario, ScenarioError};
 use seedstorm_kernel::sim::{Ending, Outcome};
@@ -87,6 +89,10 @@ impl Runner for FakeSuite {
 
     fn schema(&self) -> ProtocolSchema<'static> {
         unreachable!("the pipeline needs no schema")
+    }
+
+    fn testing(&self, scenario: &Scenario) -> Testing {
+        stored::testing(scenario)
     }
 
     fn event_cost(&self) -> u64 {

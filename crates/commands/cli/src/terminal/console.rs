@@ -9,7 +9,7 @@ use anstream::{AutoStream, ColorChoice};
 use serde::Serialize;
 use terminal_size::{Width, terminal_size};
 
-use seedstorm_application::event::LINE_BREAK;
+use seedstorm_kernel::scenario::LINE_BREAK;
 
 use super::error::CliError;
 use super::exit::Exit;

@@ -5,8 +5,8 @@ use std::path::Path;
 
 use super::exit::Exit;
 use crate::report::run::json::FileLocation;
-use seedstorm_application::event::LINE_BREAK;
 use seedstorm_history::ReadError;
+use seedstorm_kernel::scenario::LINE_BREAK;
 use seedstorm_kernel::scenario::ScenarioError;
 
 /// An error that ends a command. The message is printed after "error: ".

@@ -10,7 +10,7 @@ use seedstorm_campaign::campaign::{Artifacts, Finding, ScenarioResults};
 use seedstorm_campaign::shrink::ShrinkListener;
 use seedstorm_kernel::activity::SlowRun;
 use seedstorm_kernel::scenario::{Document, Scenario};
-use seedstorm_oracle::label::Label;
+use seedstorm_model::label::Label;
 use seedstorm_oracle::results::CallResults;
 
 use super::heartbeat;

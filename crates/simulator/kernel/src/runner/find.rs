@@ -60,8 +60,11 @@ pub fn runner_named<'e>(runners: &[&'e dyn Runner], name: &str) -> Result<&'e dy
     })
 }
 
+/// The name of the protocol that runs applications and clusters of unmodified binaries.
+pub const PROGRAM: &str = "program";
+
 /// The protocols that run unmodified binaries, and what to do in a program that lacks them.
-const OF_PROGRAMS: [&str; 2] = ["program", "maelstrom"];
+const OF_PROGRAMS: [&str; 2] = [PROGRAM, "maelstrom"];
 const NEEDS: &str = "unmodified binaries need 64-bit x86 Linux and seedstorm's feature `programs`, so run this with the \
                      `seedstorm` command on such a machine, VM or CI job, or test a state machine or a tokio service instead";
 

@@ -174,3 +174,6 @@ fn split_expected(rest: &str) -> (&str, Vec<&str>) {
     let (word, expected) = rest.split_once('`').unwrap_or((rest, ""));
     (word, expected.split('`').skip(1).step_by(2).collect())
 }
+
+/// Begins a further line in the message of an error. A newline there is text of the user's, and is shown escaped.
+pub const LINE_BREAK: &str = "\u{2028}";

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use seedstorm_base::digits::plural;
+use seedstorm_base::shorten::some_of;
 use seedstorm_base::time::Span;
 use serde::{Deserialize, Serialize};
 
@@ -91,14 +92,6 @@ const LIVE_SESSION: &str = "while a test has a WebSocket or a long poll, backgro
 const COMPARED_ANSWERS: &str = "some routes change data whose rows cannot be read, so their races are judged by the \
     answers to the GETs that follow them in the tests";
 
-/// The first few of these names, and how many more there are.
-#[must_use]
-pub fn some_of(names: &[String]) -> String {
-    const SHOWN: usize = 3;
-    let more = if names.len() > SHOWN { format!(" and {} more", names.len() - SHOWN) } else { String::new() };
-    names[..names.len().min(SHOWN)].join(", ") + &more
-}
-
 /// It says what was not checked, and what would change that.
 impl fmt::Display for Gap {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -159,17 +152,5 @@ impl fmt::Display for Gap {
             Self::UncheckedPairs(route) => format!("races of {route} are not checked, because {UNREAD_ROWS}"),
             Self::FailedRun(why) => format!("a run could not be finished, so its calls are not checked: {why}"),
         })
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::some_of;
-
-    #[test]
-    fn a_gap_lists_at_most_three_names() {
-        let names = ["a", "b", "c", "d"].map(str::to_owned);
-        assert_eq!(some_of(&names[..3]), "a, b, c");
-        assert_eq!(some_of(&names), "a, b, c and 1 more");
     }
 }

@@ -5,9 +5,9 @@ use seedstorm_wire::{Write, WriteKind};
 use super::Objection;
 use crate::comparison::Comparison;
 use crate::experiment::{Procedure, UsualWrite};
-use crate::label::Label;
 use crate::record::{Commit, StepCall};
 use crate::results::{Injection, Rule};
+use seedstorm_model::label::Label;
 
 pub(super) const SUMMARY: &str = "one request takes effect twice";
 

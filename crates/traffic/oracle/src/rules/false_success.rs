@@ -6,9 +6,9 @@ use seedstorm_wire::CallKind;
 use super::Objection;
 use crate::comparison::Comparison;
 use crate::experiment::Procedure;
-use crate::label::Label;
 use crate::record::{TestFailure, TestRun};
 use crate::results::{Injection, Rule};
+use seedstorm_model::label::Label;
 
 /// How many failed tests are examined. The first may fail because of the freeze alone.
 const MOST_TESTS: usize = 3;

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 
 use super::{Objection, describe_cell, describe_values, remedy};
 use crate::comparison::Comparison;
-use crate::label::Label;
 use crate::lanes::Lanes;
 use crate::results::{self, Rule};
 use crate::script::{Cell, Place};
 use crate::serial::{Difference, Race};
-use crate::view::{RaceResult, RaceView, Sent};
+use seedstorm_model::label::Label;
+use seedstorm_model::race::{RaceResult, RaceView, Sent};
 
 /// How many values a view compares.
 const MOST_SUBJECTS: usize = 6;

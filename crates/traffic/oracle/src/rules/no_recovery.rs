@@ -8,9 +8,9 @@ use seedstorm_wire::Answer;
 use super::Objection;
 use crate::comparison::Comparison;
 use crate::experiment::Procedure;
-use crate::label::Label;
 use crate::record::{Step, TestRun};
 use crate::results::Rule;
+use seedstorm_model::label::Label;
 
 pub(super) fn check(run: Comparison<'_>) -> Option<Objection> {
     let (record, test) = (run.record, run.record.cured_test.as_ref()?);

@@ -5,11 +5,11 @@ use seedstorm_wire::WriteKind;
 use super::{Objection, remedy};
 use crate::comparison::Comparison;
 use crate::experiment::Pair;
-use crate::label::Label;
 use crate::lanes::Lanes;
 use crate::results::Rule;
 use crate::tables::{key_of, written_by};
-use crate::view::{RaceResult, RaceView, Sent};
+use seedstorm_model::label::Label;
+use seedstorm_model::race::{RaceResult, RaceView, Sent};
 
 pub(super) fn check(run: Comparison<'_>) -> Option<Objection> {
     let (together, in_sequence) = (run.pair()?, run.usual.in_sequence?);

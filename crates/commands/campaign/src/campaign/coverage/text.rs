@@ -2,8 +2,8 @@
 
 use std::fmt;
 
+use seedstorm_base::shorten::some_of;
 use seedstorm_model::orchestrator::{AssertionKind, Untested};
-use seedstorm_oracle::results::some_of;
 
 use super::CoverageGap;
 use crate::campaign::seen;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use seedstorm_application::event::LINE_BREAK;
 use seedstorm_application::spec::Application;
+use seedstorm_kernel::scenario::LINE_BREAK;
 
 use super::Args;
 use super::nodes::{Cluster, Node};

@@ -73,6 +73,6 @@ mod tests {
         let (value, mut yaml) = (json!({ "list": texts, "on": 1 }), Yaml::default());
         yaml.section(0, "null");
         yaml.entry(1, "b", value.clone());
-        assert_eq!(seedstorm_compose::yaml::parse("", &yaml.0).unwrap().0, json!({ "null": { "b": value } }));
+        assert_eq!(seedstorm_yaml::parse("", &yaml.0).unwrap().0, json!({ "null": { "b": value } }));
     }
 }

@@ -4,7 +4,7 @@
 //! rest by their ranks. The test's code gets what they leave. A message that does not fit follows the commands in full.
 
 use seedstorm_campaign::campaign::answer::{Answer, AnswerLine, LineKind, SourceExcerpt};
-use seedstorm_oracle::label::Label;
+use seedstorm_model::label::Label;
 
 use super::abridged::without_padding;
 use super::excerpt::format_instant;

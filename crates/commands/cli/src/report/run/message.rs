@@ -9,9 +9,9 @@ use seedstorm_base::time::{Span, Time};
 use seedstorm_campaign::campaign::Finding;
 use seedstorm_campaign::campaign::answer::{Answer, failure_title};
 use seedstorm_model::failure::{FAILED_TEST, FailureCause};
+use seedstorm_model::label::Label;
 use seedstorm_model::property::{Evidence, Violation};
-use seedstorm_oracle::label::Label;
-use seedstorm_oracle::view::RaceView;
+use seedstorm_model::race::RaceView;
 use seedstorm_suite::Reason;
 
 use super::verdict::with_names;

@@ -1,9 +1,9 @@
 //! Lays out a race as text: the calls of its requests in two lanes, and its result above those of its serial orders.
 
+use seedstorm_base::shorten;
 use seedstorm_campaign::campaign::answer::Answer;
-use seedstorm_oracle::label::Label;
-use seedstorm_oracle::shorten;
-use seedstorm_oracle::view::{RaceCall, RaceView, Role};
+use seedstorm_model::label::Label;
+use seedstorm_model::race::{RaceCall, RaceView, Role};
 
 use crate::report::terminal::{TextFormat, TextReport, TextStyle, plural, visible, wrapped};
 
@@ -139,7 +139,7 @@ pub(super) fn text(view: &RaceView, height: usize, format: TextFormat) -> TextRe
 
 #[cfg(test)]
 mod tests {
-    use seedstorm_oracle::view::{RaceResult, Sent};
+    use seedstorm_model::race::{RaceResult, Sent};
 
     use super::*;
     use crate::report::run::race_page;

@@ -1,6 +1,6 @@
 //! Lays out a race as HTML: the calls of its requests in two lanes, and its result beside those of its serial orders.
 
-use seedstorm_oracle::view::{RaceCall, RaceView, Role};
+use seedstorm_model::race::{RaceCall, RaceView, Role};
 
 use crate::report::html::Escaped;
 use crate::report::terminal::{plural, visible};

@@ -11,8 +11,8 @@ use seedstorm_base::time::Span;
 use seedstorm_campaign::campaign::answer::{Answer, AnswerLine, LineKind, Needs, SERVICE_ENDED};
 use seedstorm_campaign::diagnosis::Diagnosis;
 use seedstorm_kernel::sim::Outcome;
+use seedstorm_model::label::Label;
 use seedstorm_model::process::capture::{Survival, UnsyncedChange};
-use seedstorm_oracle::label::Label;
 use seedstorm_oracle::results::Rule;
 
 /// How much an answer has of a story.

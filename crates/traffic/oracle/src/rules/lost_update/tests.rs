@@ -1,7 +1,7 @@
-use crate::label::Label;
 use crate::rules::judge;
 use crate::tests::{check_script, edit, script_case};
-use crate::view::{Role, Sent};
+use seedstorm_model::label::Label;
+use seedstorm_model::race::{Role, Sent};
 
 const WITHDRAWAL: &str = "POST /take -> 200; api>db SELECT FROM t; api>db UPDATE t";
 const RACE: &str = "fault overtake; POST /take -> 200; api>db SELECT FROM t

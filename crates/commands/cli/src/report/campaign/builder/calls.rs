@@ -1,12 +1,13 @@
 //! The sentences about broken calls that all reports share.
 
 use seedstorm_application::large_suite::Extent;
+use seedstorm_base::shorten::some_of;
 use seedstorm_campaign::accept::AcceptState;
 use seedstorm_campaign::calls::Workload;
 use seedstorm_campaign::campaign::call_summary::{CallCounts, FindingGroup, has_no_point};
 use seedstorm_campaign::campaign::{CoverageGap, ScenarioResults};
 use seedstorm_oracle::history::JointCoverage;
-use seedstorm_oracle::results::{AttemptEnd, CallResults, Gap, Unjudged, WriteRoute, some_of};
+use seedstorm_oracle::results::{AttemptEnd, CallResults, Gap, Unjudged, WriteRoute};
 
 use crate::report::terminal::{count, plural, visible};
 

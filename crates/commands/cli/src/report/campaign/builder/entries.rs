@@ -10,7 +10,7 @@ use seedstorm_campaign::campaign::{
 };
 use seedstorm_kernel::sim::FailureKind;
 use seedstorm_model::failure::REASON;
-use seedstorm_oracle::label::Label;
+use seedstorm_model::label::Label;
 use seedstorm_oracle::results::Gap;
 
 use super::failed_tests::{self, Failing};

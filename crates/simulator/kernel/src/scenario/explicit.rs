@@ -1,9 +1,9 @@
 //! Writes the plan of a run into its scenario.
 
+use crate::scenario::{Expect, Scenario, shared_policy};
 use seedstorm_base::json::to_value;
 use seedstorm_base::rng::Seeds;
 use seedstorm_base::time::Span;
-use seedstorm_kernel::scenario::{Expect, Scenario, shared_policy};
 use seedstorm_model::fault::FaultPlan;
 use seedstorm_model::fault::spec::{Faults, SeedOverrides};
 

@@ -5,21 +5,21 @@ use std::rc::Rc;
 
 use saphyr_parser::{Event, Marker, Parser, ScalarStyle, StrInput};
 
+use crate::expansion::Expansion;
 use crate::indent;
 use crate::place::{Error, Place, child_key};
-use crate::report::Report;
 use crate::tree::{Kind, NODE_BYTES, Node, Origin, Style, Tag};
 
 /// The size of the largest file that is read.
-pub(crate) const FILE_BYTES_MAX: usize = 4 << 20;
+pub const FILE_BYTES_MAX: usize = 4 << 20;
 /// The message for a file that exceeds [`FILE_BYTES_MAX`].
-pub(crate) const FILE_TOO_LARGE: &str = "expected a file of at most 4 MiB";
+pub const FILE_TOO_LARGE: &str = "expected a file of at most 4 MiB";
 const DEPTH_MAX: usize = 64;
 const TOO_DEEP: &str = "expected at most 64 levels of nesting";
 const KEY_BYTES_MAX: usize = 1024;
 
 /// Parses all documents in `text`.
-pub(crate) fn documents(origin: &Rc<Origin>, text: &str, report: &Report) -> Result<Vec<Node>, Error> {
+pub fn documents(origin: &Rc<Origin>, text: &str, expansion: &Expansion) -> Result<Vec<Node>, Error> {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     let error = |line, message: &str| {
         let place = Place { file: origin.file.clone(), line, column: 0 };
@@ -32,13 +32,13 @@ pub(crate) fn documents(origin: &Rc<Origin>, text: &str, report: &Report) -> Res
     if let Some((before, _)) = text.split_once('\0') {
         return error(before.split('\n').count(), "expected text in UTF-8, found a NUL byte");
     }
-    let mut builder = Builder::new(text, origin, report, BTreeMap::new());
+    let mut builder = Builder::new(text, origin, expansion, BTreeMap::new());
     let strict = match builder.documents() {
         Err(error) if builder.has_syntax_error => error,
         result => return result,
     };
     match indent::repair(text, 2 * FILE_BYTES_MAX) {
-        Some((text, added)) if !added.is_empty() => Builder::new(&text, origin, report, added).documents(),
+        Some((text, added)) if !added.is_empty() => Builder::new(&text, origin, expansion, added).documents(),
         _ => Err(strict),
     }
 }
@@ -46,7 +46,7 @@ pub(crate) fn documents(origin: &Rc<Origin>, text: &str, report: &Report) -> Res
 struct Builder<'a> {
     parser: Parser<'a, StrInput<'a>>,
     origin: &'a Rc<Origin>,
-    report: &'a Report,
+    expansion: &'a Expansion,
     anchors: BTreeMap<usize, Node>,
     /// The spaces that [`indent::repair`] added to each line.
     added: BTreeMap<usize, usize>,
@@ -55,9 +55,9 @@ struct Builder<'a> {
 }
 
 impl<'a> Builder<'a> {
-    fn new(text: &'a str, origin: &'a Rc<Origin>, report: &'a Report, added: BTreeMap<usize, usize>) -> Self {
+    fn new(text: &'a str, origin: &'a Rc<Origin>, expansion: &'a Expansion, added: BTreeMap<usize, usize>) -> Self {
         let parser = Parser::new_from_str(text);
-        Self { parser, origin, report, anchors: BTreeMap::new(), added, has_syntax_error: false }
+        Self { parser, origin, expansion, anchors: BTreeMap::new(), added, has_syntax_error: false }
     }
 
     fn syntax_error(&mut self, at: Marker, key: &str, problem: &str) -> Error {
@@ -87,7 +87,7 @@ impl<'a> Builder<'a> {
     }
 
     fn charge(&self, bytes: usize, at: Marker, key: &str) -> Result<(), Error> {
-        self.report.charge(bytes).map_err(|message| self.error(at, key, &message))
+        self.expansion.charge(bytes).map_err(|message| self.error(at, key, &message))
     }
 
     fn next(&mut self, key: &str) -> Result<(Event<'a>, Marker), Error> {

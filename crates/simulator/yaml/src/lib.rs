@@ -1,13 +1,21 @@
 //! Reads a YAML file as JSON, with the position of each key.
 
+pub mod expansion;
+mod indent;
+#[doc(hidden)]
+pub mod place;
+#[doc(hidden)]
+pub mod syntax;
+#[doc(hidden)]
+pub mod tree;
+
 use std::rc::Rc;
 
 use serde_json::Value;
 
-use crate::place::{Error, Places};
-use crate::report::Report;
-use crate::syntax;
-use crate::tree::Origin;
+use expansion::Expansion;
+pub use place::{Error, Place, Places};
+use tree::Origin;
 
 /// Parses one document by the core schema of YAML 1.2, with anchors and `<<` merges. An empty file is null.
 /// `file` is only used in positions.
@@ -18,7 +26,7 @@ use crate::tree::Origin;
 /// value counts as 128 bytes plus its text and its key path.
 pub fn parse(file: &str, text: &str) -> Result<(Value, Places), Error> {
     let origin = Rc::new(Origin { file: file.to_owned(), ..Origin::default() });
-    let mut documents = syntax::documents(&origin, text, &Report::default())?;
+    let mut documents = syntax::documents(&origin, text, &Expansion::default())?;
     documents.retain(|document| !document.is_null());
     let mut places = Places::default();
     match documents.as_slice() {

@@ -39,7 +39,8 @@ fn best_parts(parts: &[(usize, String)], separator: &str, most: usize) -> String
 }
 
 /// Whether a statement or a part of one names a column.
-pub(crate) fn names(text: &str, column: &str) -> bool {
+#[must_use]
+pub fn names(text: &str, column: &str) -> bool {
     text.split(|char: char| !char.is_alphanumeric() && char != '_').any(|word| word.eq_ignore_ascii_case(column))
 }
 
@@ -140,9 +141,24 @@ pub fn values(values: &[&str], most: usize) -> Vec<String> {
     partings.map(excerpts).min_by_key(lookalikes).unwrap_or_else(|| excerpts(0))
 }
 
+/// The first few of these names, and how many more there are.
+#[must_use]
+pub fn some_of(names: &[String]) -> String {
+    const SHOWN: usize = 3;
+    let more = if names.len() > SHOWN { format!(" and {} more", names.len() - SHOWN) } else { String::new() };
+    names[..names.len().min(SHOWN)].join(", ") + &more
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_list_has_at_most_three_names() {
+        let names = ["a", "b", "c", "d"].map(str::to_owned);
+        assert_eq!(some_of(&names[..3]), "a, b, c");
+        assert_eq!(some_of(&names), "a, b, c and 1 more");
+    }
 
     #[test]
     fn a_statement_keeps_its_table_its_lock_and_the_damaged_column() {

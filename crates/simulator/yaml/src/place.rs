@@ -80,6 +80,6 @@ impl Places {
 }
 
 /// Returns the key path of the entry `name` in the mapping at `parent`.
-pub(crate) fn child_key(parent: &str, name: &str) -> String {
+pub fn child_key(parent: &str, name: &str) -> String {
     if parent.is_empty() { name.to_owned() } else { format!("{parent}.{name}") }
 }

@@ -8,23 +8,23 @@ use serde_json::{Number, Value};
 use crate::place::{Error, Place, Places, child_key};
 
 /// What a node costs in memory besides its text.
-pub(crate) const NODE_BYTES: usize = 128;
+pub const NODE_BYTES: usize = 128;
 
 /// Environment variables by name.
-pub(crate) type Variables = BTreeMap<String, String>;
+pub type Variables = BTreeMap<String, String>;
 
 /// The file that a node comes from. Nodes keep it through merges, so that paths and variables resolve correctly.
 #[derive(Default)]
-pub(crate) struct Origin {
-    pub(crate) file: String,
+pub struct Origin {
+    pub file: String,
     /// The directory that paths in the file start from, relative to the project's directory.
-    pub(crate) base: String,
-    pub(crate) variables: Rc<Variables>,
+    pub base: String,
+    pub variables: Rc<Variables>,
 }
 
 /// How a scalar was written, which decides whether it can be anything but a string.
 #[derive(Clone, Copy, PartialEq)]
-pub(crate) enum Style {
+pub enum Style {
     Plain,
     Quoted,
     /// It was plain, and variables have been substituted in it.
@@ -35,14 +35,14 @@ pub(crate) enum Style {
 
 /// Compose's tags for merging.
 #[derive(Clone, Copy, PartialEq)]
-pub(crate) enum Tag {
+pub enum Tag {
     None,
     Reset,
     Override,
 }
 
 #[derive(Clone)]
-pub(crate) enum Kind {
+pub enum Kind {
     Scalar(String, Style),
     List(Vec<Node>),
     Map(BTreeMap<String, Node>),
@@ -50,58 +50,58 @@ pub(crate) enum Kind {
 
 /// A value. In a mapping, its position is that of its key.
 #[derive(Clone)]
-pub(crate) struct Node {
-    pub(crate) kind: Kind,
-    pub(crate) tag: Tag,
-    pub(crate) origin: Rc<Origin>,
-    pub(crate) line: usize,
-    pub(crate) column: usize,
+pub struct Node {
+    pub kind: Kind,
+    pub tag: Tag,
+    pub origin: Rc<Origin>,
+    pub line: usize,
+    pub column: usize,
 }
 
 impl Node {
     /// Returns another node at the same position.
-    pub(crate) fn with(&self, kind: Kind) -> Self {
+    pub fn with(&self, kind: Kind) -> Self {
         Self { kind, tag: Tag::None, origin: self.origin.clone(), line: self.line, column: self.column }
     }
 
-    pub(crate) fn with_text(&self, text: &str) -> Self {
+    pub fn with_text(&self, text: &str) -> Self {
         self.with(Kind::Scalar(text.to_owned(), Style::Quoted))
     }
 
-    pub(crate) fn with_null(&self) -> Self {
+    pub fn with_null(&self) -> Self {
         self.with(Kind::Scalar(String::new(), Style::Plain))
     }
 
-    pub(crate) fn place(&self) -> Place {
+    pub fn place(&self) -> Place {
         Place { file: self.origin.file.clone(), line: self.line, column: self.column }
     }
 
-    pub(crate) fn error(&self, key: &str, message: String) -> Error {
+    pub fn error(&self, key: &str, message: String) -> Error {
         Error { place: self.place(), key: key.to_owned(), message }
     }
 
-    pub(crate) fn is_null(&self) -> bool {
+    pub fn is_null(&self) -> bool {
         matches!(&self.kind, Kind::Scalar(text, Style::Plain) if is_null(text))
     }
 
     /// Returns the text of a scalar that is not null.
-    pub(crate) fn text(&self) -> Option<&str> {
+    pub fn text(&self) -> Option<&str> {
         match &self.kind {
             Kind::Scalar(text, _) if !self.is_null() => Some(text),
             _ => None,
         }
     }
 
-    pub(crate) fn get(&self, name: &str) -> Option<&Self> {
+    pub fn get(&self, name: &str) -> Option<&Self> {
         if let Kind::Map(entries) = &self.kind { entries.get(name) } else { None }
     }
 
-    pub(crate) fn entries_mut(&mut self) -> Option<&mut BTreeMap<String, Self>> {
+    pub fn entries_mut(&mut self) -> Option<&mut BTreeMap<String, Self>> {
         if let Kind::Map(entries) = &mut self.kind { Some(entries) } else { None }
     }
 
     /// Returns the bytes of a copy under a key path of `key_bytes`, with its keys in [`Places`], and its depth.
-    pub(crate) fn measure(&self, key_bytes: usize) -> (usize, usize) {
+    pub fn measure(&self, key_bytes: usize) -> (usize, usize) {
         let (mut bytes, mut depth) = (NODE_BYTES + key_bytes, 0);
         let mut add = |child: &Self, name_bytes: usize| {
             let (child_bytes, child_depth) = child.measure(key_bytes + name_bytes + 1);
@@ -117,7 +117,7 @@ impl Node {
     }
 
     /// Records the position of this node and of all nodes below it.
-    pub(crate) fn record(&self, key: String, places: &mut Places) {
+    pub fn record(&self, key: String, places: &mut Places) {
         match &self.kind {
             Kind::Scalar(..) => {}
             Kind::List(items) => {
@@ -132,7 +132,7 @@ impl Node {
     }
 
     /// Converts the node, and gives plain scalars their types by the core schema of YAML 1.2.
-    pub(crate) fn to_json(&self, key: &str) -> Result<Value, Error> {
+    pub fn to_json(&self, key: &str) -> Result<Value, Error> {
         if self.tag != Tag::None {
             return Err(self.error(key, "!reset and !override work only in Compose files; remove the tag".to_owned()));
         }
@@ -164,7 +164,7 @@ fn is_null(text: &str) -> bool {
 }
 
 /// Returns the value of a plain scalar, or nothing for a number that JSON cannot hold.
-pub(crate) fn typed(text: &str) -> Option<Value> {
+pub fn typed(text: &str) -> Option<Value> {
     let unsigned = text.strip_prefix(['-', '+']).unwrap_or(text);
     match text {
         _ if is_null(text) => return Some(Value::Null),

@@ -1,6 +1,6 @@
 //! What reports show of a race. Each format lays it out.
 
-use seedstorm_model::property::Evidence;
+use crate::property::Evidence;
 use serde::{Deserialize, Serialize};
 
 /// The name under which evidence has a view as JSON.
@@ -98,7 +98,9 @@ impl RaceView {
         serde_json::from_str(evidence.get(IN_EVIDENCE)?).ok()
     }
 
-    pub(crate) fn add_to(&self, evidence: Evidence) -> Evidence {
+    /// Adds it to the evidence of its failure.
+    #[must_use]
+    pub fn add_to(&self, evidence: Evidence) -> Evidence {
         evidence.text(IN_EVIDENCE, seedstorm_base::json::to_string(self))
     }
 

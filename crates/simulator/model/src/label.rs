@@ -2,7 +2,7 @@
 //!
 //! Files store labels as text, and users' protocols invent their own. This is the only place that reads that text.
 
-use seedstorm_model::failure::{FAILED_TEST, LAST_OUTPUT, REASON};
+use crate::failure::{FAILED_TEST, LAST_OUTPUT, REASON};
 
 /// A label whose row reports treat in a special way. Rows with other labels are shown as they are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
