@@ -29,18 +29,19 @@
 //! The guide in `docs` has tutorials. `mdbook build docs --open` shows it.
 
 pub mod campaign;
+pub mod cli;
 pub mod protocol;
 pub mod runner;
 
 pub use campaign::check;
 #[doc(inline)]
 pub use seedstorm_base::{distribution, ids, json, rng, time};
-#[doc(inline)]
+#[doc(hidden)]
 pub use seedstorm_campaign::shrink;
 #[doc(inline)]
 pub use seedstorm_cli::cli::{Cluster, simulate};
-#[doc(inline)]
-pub use seedstorm_cli::{cli, report, sweep};
+#[doc(hidden)]
+pub use seedstorm_cli::{report, sweep};
 #[doc(inline)]
 pub use seedstorm_explore as explore;
 #[doc(inline)]

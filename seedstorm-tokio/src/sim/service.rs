@@ -284,6 +284,7 @@ impl Cluster {
 /// A service in the form that seedstorm's commands take. `service` describes it, and must return the same each time.
 #[must_use]
 pub fn runner(service: fn() -> Service) -> &'static dyn Runner {
+    seedstorm::cli::install_extension();
     Box::leak(Box::new(ServiceRunner::new(service)))
 }
 

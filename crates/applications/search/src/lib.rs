@@ -4,7 +4,7 @@
 //! |---|---|
 //! | the system calls and log lines that a machine reaches | `route`, `anchors` |
 //! | seeds whose faults begin at those | `profile`, `aim`, `seeds` |
-//! | the guided search, which branches from new moments of earlier runs | `explicit`, `branch`, `moments`, `frontier` |
+//! | the guided search, which branches from new moments of earlier runs |  `branch`, `moments`, `frontier` |
 
 mod aim;
 pub mod anchors;

@@ -6,28 +6,26 @@
 //! check determinism ([`DeterminismCheck`]). The [`Results`] are plain data and do not depend on the number of cores.
 //! The results of all shards merge into those of the whole campaign.
 
-mod accepted;
 pub mod answer;
-pub mod call_summary;
 mod corpus;
-mod coverage;
+pub mod coverage;
 mod determinism;
 mod engine;
 mod explored;
-mod finding;
+pub mod finding;
 mod frequencies;
 mod guided;
 mod pairs;
-mod restarts;
-mod results;
+pub mod restarts;
+pub mod results;
 mod run;
+pub mod sections;
 mod seen;
-pub(crate) mod stated;
+pub mod stated;
 pub mod stats;
-pub mod store_test;
 pub mod suite;
 mod suite_run;
-mod tally;
+pub mod tally;
 mod unchecked;
 mod verdict;
 mod warnings;
@@ -41,7 +39,7 @@ pub use engine::{
 pub use explored::Explored;
 pub use finding::{Artifacts, FailingRun, FailingSeed, FailureSignature, Finding};
 pub use frequencies::{FREQUENCIES_FILE, Frequencies, Share};
-pub use guided::{GuidedResults, GuidedSearch};
+pub use guided::{BeginSearch, GUIDED_SEARCH, GuidedResults, GuidedSearch, Step};
 pub use pairs::{MissingPair, Together};
 pub use restarts::{RESTART_ADVICE, RestartExample, RestartWarning};
 pub use results::{Results, ScenarioResults, Shard};

@@ -69,7 +69,7 @@ impl Chance {
 
 /// One of the numbered continuations of a run from an instant.
 #[derive(Clone, Copy)]
-pub(crate) struct Branch {
+pub struct Branch {
     pub(crate) at: Time,
     pub(crate) number: u64,
 }

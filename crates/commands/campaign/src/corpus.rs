@@ -14,17 +14,17 @@ use std::num::NonZeroUsize;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 
-use seedstorm_application::stored;
 use seedstorm_kernel::panics::catch_panic;
 use seedstorm_kernel::scenario::{Scenario, ScenarioError};
 use seedstorm_kernel::sim::{Failure, Outcome};
 use seedstorm_model::fault::FaultPlan;
 
-use crate::calls::{Reaimed, reaim};
 use crate::campaign::{CorpusCase, CorpusStatus};
 use crate::parallel::parallel;
 use crate::runner::{RunOptions, Runner};
+use crate::slot::{General, Slot};
 use identity::StoredFailure;
+pub use period::Period;
 use tally::{Observation, Tally};
 use variations::{Variation, Variations, follows_start};
 
@@ -52,6 +52,53 @@ pub struct StoredCase {
     pub verdict: Option<Failure>,
 }
 
+/// What has become of a stored broken call in the project as it is now.
+pub enum Renewed {
+    /// The run that breaks the same call now. A run without a broken call stays as it is.
+    Aimed(Box<(Scenario, FaultPlan)>),
+    /// There is no such run.
+    Gone {
+        /// The reason.
+        why: String,
+        /// Whether that is a failure of the project, and not just a change.
+        is_error: bool,
+    },
+    /// `stop` was set.
+    Stopped,
+}
+
+/// Follows the changes of a project, so that its stored cases still test it.
+pub trait ProjectChanges: Sync {
+    /// Aims a broken call anew.
+    ///
+    /// # Errors
+    /// The settings are invalid.
+    fn renew(
+        &self,
+        _runner: &dyn Runner,
+        scenario: &Scenario,
+        plan: &FaultPlan,
+        _stop: &AtomicBool,
+    ) -> Result<Renewed, ScenarioError> {
+        Ok(Renewed::Aimed(Box::new((scenario.clone(), plan.clone()))))
+    }
+
+    /// When faults may strike today. Returns `None` unless that follows a test.
+    fn period(&self, _runner: &dyn Runner, _case: &StoredCase) -> Option<Period> {
+        None
+    }
+
+    /// The tests that a scenario names, and that its run has not had.
+    fn missing_tests(&self, _scenario: &Scenario, _outcome: &Outcome) -> Vec<String> {
+        Vec::new()
+    }
+}
+
+impl ProjectChanges for General {}
+
+/// How this program follows changes.
+pub static PROJECT_CHANGES: Slot<dyn ProjectChanges> = Slot::new(&General);
+
 /// The result of a case.
 #[derive(Debug)]
 pub struct CheckedCase {
@@ -76,24 +123,23 @@ pub fn check(
     let failure = StoredFailure::of(&stored);
     let (file, was) = (stored.file.clone(), failure.property().map(str::to_owned));
     let mut is_reaimed = false;
-    if stored.is_broken_call() {
-        match reaim(runner, &stored.scenario, &stored.plan, stop)? {
-            Reaimed::Aimed(aimed) => {
+    let is_broken_call = runner.testing(&stored.scenario).is_stepped;
+    if is_broken_call {
+        match PROJECT_CHANGES.get().renew(runner, &stored.scenario, &stored.plan, stop)? {
+            Renewed::Aimed(aimed) => {
                 is_reaimed = aimed.0 != stored.scenario || aimed.1 != stored.plan;
                 (stored.scenario, stored.plan) = *aimed;
             }
-            Reaimed::Gone(gone) if gone.is_error() => {
-                return Err(ScenarioError::new("", gone.to_string()));
-            }
-            Reaimed::Gone(gone) => {
-                let now = CorpusStatus::Stale { reason: gone.to_string(), remedy: tally::REPLACE_FILE.to_owned() };
+            Renewed::Gone { why, is_error: true } => return Err(ScenarioError::new("", why)),
+            Renewed::Gone { why, .. } => {
+                let now = CorpusStatus::Stale { reason: why, remedy: tally::REPLACE_FILE.to_owned() };
                 let case = CorpusCase { file, was, now, search: None, notes: Vec::new() };
                 return Ok(Some(CheckedCase { case, as_stored: None, failing_variation: None }));
             }
-            Reaimed::Stopped => return Ok(None),
+            Renewed::Stopped => return Ok(None),
         }
     }
-    let search = Search { runner, stored: &stored, failure, stop };
+    let search = Search { runner, stored: &stored, is_broken_call, failure, stop };
     let as_stored = search.run(&stored.scenario, &stored.plan)?;
     let mut tally = Tally::new(search.most_tries());
     let mut seen = Observation::of(&search, &as_stored);
@@ -112,16 +158,11 @@ pub fn check(
     Ok(Some(CheckedCase { case, as_stored: Some(as_stored), failing_variation: tally.failing_variation }))
 }
 
-impl StoredCase {
-    fn is_broken_call(&self) -> bool {
-        stored::is_stepped(&self.scenario)
-    }
-}
-
 /// What all runs of one case share.
 struct Search<'a> {
     runner: &'a dyn Runner,
     stored: &'a StoredCase,
+    is_broken_call: bool,
     failure: StoredFailure,
     stop: &'a AtomicBool,
 }
@@ -135,7 +176,7 @@ impl Search<'_> {
         let StoredCase { scenario, plan, .. } = self.stored;
         let is_tied = plan.timeline.iter().all(|entry| entry.at.is_none() && !follows_start(entry));
         let is_frequent = scenario.broke_in.map_or(!plan.timeline.is_empty(), |share| share.as_fraction() >= 0.5);
-        if self.stored.is_broken_call() {
+        if self.is_broken_call {
             TRIES_OF_CALL
         } else if self.failure.is_of_suite() {
             TRIES_OF_SUITE

@@ -138,7 +138,7 @@ pub fn load_only(path: &Path, only: &[String]) -> Result<Document, Vec<ScenarioE
     if let Some((name, text)) = scenario(path) {
         return Document::named(name, &with_included_files(name, text)).map_err(|error| vec![error]);
     }
-    formats::load_only(path, only).map_err(|mut errors| {
+    formats::PROJECTS.get().load(path, only).map_err(|mut errors| {
         for error in errors.iter_mut().filter(|error| error.path == "only" && !only.is_empty()) {
             let file = Some(path.display().to_string());
             *error = ScenarioError { file, ..ScenarioError::new("--only", error.message.clone()) };

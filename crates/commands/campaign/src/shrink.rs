@@ -19,35 +19,33 @@
 //! The result is a scenario with an explicit timeline and fixed seeds. It depends neither on the number of cores nor,
 //! unless the search has a deadline, on the speed of the machine.
 
+pub mod added_passes;
 mod availability;
 mod cause;
-mod compose_file;
 mod controls;
 mod cut;
 mod deterministic_network;
 mod elements;
 mod expensive;
 mod history;
-mod limits;
+pub mod limits;
 mod minimality;
 mod passes;
 mod point_of_no_return;
-mod pool;
-mod scenario_file;
-mod search;
+pub mod pool;
+pub mod scenario_file;
+pub mod search;
 mod simplify;
-mod suite;
-mod ties;
 
 use std::num::NonZeroUsize;
 use std::sync::atomic::AtomicBool;
 use std::thread;
 use std::time::Instant;
 
+use added_passes::Pass;
 use serde::Serialize;
 
 use crate::runner::Runner;
-pub use compose_file::{ScenarioFile, scenario_file};
 pub use elements::{Element, Size};
 use limits::Limits;
 use minimality::Minimality;
@@ -61,7 +59,6 @@ use seedstorm_kernel::scenario::with_explicit_plan;
 use seedstorm_kernel::scenario::{Reproducer, Scenario};
 use seedstorm_kernel::sim::Failure;
 use seedstorm_model::fault::FaultEntry;
-pub use suite::remaining_tests;
 
 /// The budget of a search.
 #[derive(Clone, Copy, Debug)]
@@ -187,69 +184,6 @@ pub fn shrink_with_jobs(
     shrunk
 }
 
-/// Makes a regression test of a suite's failure whose faults are reduced already: removes the tests that it does not
-/// need, and ties the faults to the others. `why` says what these faults do, if that is known.
-///
-/// # Errors
-/// As those of [`shrink`].
-pub fn shrink_tests(
-    runner: &dyn Runner,
-    (reproducer, why): (&Reproducer, Option<&str>),
-    deadline: Instant,
-    stop: &AtomicBool,
-) -> Result<ShrunkScenario, ShrinkError> {
-    /// Runs that are kept back to tie the faults, and to verify the file.
-    const LAST_RUNS: u64 = 4;
-    let failure = reproducer.verdict.as_ref().ok_or(ShrinkError::NoFailure)?;
-    let budget = ShrinkBudget { deadline: Some(deadline), events: u64::MAX, tries: 1, ..ShrinkBudget::default() };
-    let scenario = with_explicit_plan(&reproducer.scenario, &reproducer.plan);
-    let before = Size::of(&scenario, runner.groups());
-    let limits = Limits::new(&scenario, &reproducer.scenario.faults, runner.groups());
-    Pool::with(runner, NonZeroUsize::MIN, |pool| {
-        let mut search = Search::begin((runner, pool), scenario, limits, failure, budget, (stop, &NoListener))?;
-        search.reserve(LAST_RUNS);
-        search.drop_tests();
-        if search.best.scenario.params != reproducer.scenario.params {
-            search.bisect_faults(1);
-        }
-        search.reserve(0);
-        search.drop_late_faults();
-        search.anchor_faults();
-        let mut shrunk = result_of(&mut search, reproducer, before, Conclusion::default());
-        if let Some(why) = why.or(search.is_stepped().then_some("one call is broken")) {
-            shrunk.scenario.about = scenario_file::about(&shrunk.scenario, &shrunk.failure, reproducer, why);
-        }
-        Ok(shrunk)
-    })
-}
-
-/// The scenario of a reproducer that needs no shrinking, for this reason. This makes no run.
-///
-/// # Errors
-/// The reproducer has no failure.
-pub fn as_it_is(runner: &dyn Runner, reproducer: &Reproducer, why: &str) -> Result<ShrunkScenario, ShrinkError> {
-    let failure = reproducer.verdict.clone().ok_or(ShrinkError::NoFailure)?;
-    let mut scenario = with_explicit_plan(&reproducer.scenario, &reproducer.plan);
-    scenario.failure = Some(failure.identity());
-    scenario.about = scenario_file::about(&scenario, &failure, reproducer, why);
-    Ok(ShrunkScenario {
-        before: Size::of(&scenario, runner.groups()),
-        after: Size::of(&scenario, runner.groups()),
-        scenario,
-        failure,
-        digest: reproducer.digest.unwrap_or_default(),
-        needed: Vec::new(),
-        is_certified: false,
-        doomed_from: None,
-        why: why.to_owned(),
-        why_without_nodes: why.to_owned(),
-        runs: 0,
-        events: 0,
-        interrupted: false,
-        seeds_changed: false,
-    })
-}
-
 fn shrink_on(
     (runner, pool): (&dyn Runner, &Pool),
     reproducer: &Reproducer,
@@ -269,7 +203,7 @@ fn shrink_on(
 
 /// What a search has found out about its best case.
 #[derive(Default)]
-struct Conclusion {
+pub struct Conclusion {
     minimality: Minimality,
     /// Whether the failure occurs without any fault, if that is known.
     is_faultless: Option<bool>,
@@ -279,7 +213,12 @@ struct Conclusion {
 }
 
 /// The result of a search that has ended. It has the latest case that passes the control runs.
-fn result_of(search: &mut Search<'_>, reproducer: &Reproducer, before: Size, conclusion: Conclusion) -> ShrunkScenario {
+pub fn result_of(
+    search: &mut Search<'_>,
+    reproducer: &Reproducer,
+    before: Size,
+    conclusion: Conclusion,
+) -> ShrunkScenario {
     search.checkpoint();
     let (runner, Conclusion { minimality, is_faultless, doomed_from, broke_in, seeds_changed }) =
         (search.runner, conclusion);
@@ -288,7 +227,7 @@ fn result_of(search: &mut Search<'_>, reproducer: &Reproducer, before: Size, con
     let why_without_nodes = why((&minimality, Element::without_nodes), left, doomed_from, &search.best.failure);
     let why = why((&minimality, Element::to_string), left, doomed_from, &search.best.failure);
     let mut why = runner.node_names(&scenario).replace_in(&why);
-    if let Some(tests) = remaining_tests(&scenario) {
+    if let Some(tests) = remaining_tests(runner, &scenario) {
         why += &format!("; {tests}");
     }
     if seeds_changed {
@@ -302,7 +241,9 @@ fn result_of(search: &mut Search<'_>, reproducer: &Reproducer, before: Size, con
     scenario.broke_in = broke_in;
     scenario.failure = Some(search.best.failure.identity());
     scenario.about = scenario_file::about(&scenario, &search.best.failure, reproducer, &why);
-    let (all, left) = search.test_counts().unzip();
+    let all = Some(search.test_count).filter(|&count| count > 0);
+    let selected = runner.testing(&scenario).selected.filter(|names| !names.is_empty());
+    let left = all.map(|all| selected.map_or(all, |names| names.len()));
     let (before, after) = (Size { tests: all, ..before }, Size { tests: left, ..Size::of(&scenario, runner.groups()) });
     ShrunkScenario {
         seeds_changed,
@@ -329,7 +270,7 @@ fn shrink_cheap(search: &mut Search<'_>) -> Conclusion {
     remove_parts(search, budget.tries);
     search.until(74);
     search.drop_reseeds(budget.tries);
-    search.untie_faults(&original.scenario.faults.timeline);
+    search.apply(Pass::UntieFaults(&original.scenario.faults.timeline));
     let parts = Element::all(&search.best.scenario, runner.groups()).len() as u64;
     // With thousands of operations every pass is slow, and the check for minimality matters more than round numbers.
     if search.estimate_percent(parts) < 10 {
@@ -350,7 +291,7 @@ fn shrink_cheap(search: &mut Search<'_>) -> Conclusion {
         minimality.update_faults(&search.best.scenario.faults.timeline);
     }
     if runner.has_anchors() {
-        search.anchor_faults();
+        search.apply(Pass::AnchorFaults);
         minimality.update_faults(&search.best.scenario.faults.timeline);
     }
     let has_no_fault = minimality.is_complete && !minimality.needed.iter().any(|part| part.what.is_fault());
@@ -364,17 +305,17 @@ fn shrink_cheap(search: &mut Search<'_>) -> Conclusion {
 fn remove_parts(search: &mut Search<'_>, tries: u32) {
     search.until(25);
     search.cut_tail();
-    search.isolate_anchored();
+    search.apply(Pass::IsolateAnchored);
     if search.best.scenario.faults.timeline.iter().any(FaultEntry::follows_test) {
         // These keep their place in the test when an earlier fault is removed. Once they are tied, they may not.
         search.drop_faults(1);
     }
-    search.tie_faults();
+    search.apply(Pass::TieFaults);
     search.halve_operations(tries.div_ceil(3));
     search.drop_faults(tries.min(6));
     search.until(50);
     search.drop_points(tries.min(6));
-    search.merge_faults();
+    search.apply(Pass::MergeFaults);
     search.drop_faults(tries);
     if search.runner.has_anchors() && search.best.scenario.faults.timeline.len() > 1 {
         // A fault may only have made a race more likely. That shows now, while there are many operations.
@@ -479,3 +420,15 @@ fn why(
 
 /// A point of no return this close to the failure is reported as the failure itself.
 const LAST_MOMENT: Span = Span::ms(1);
+
+/// How many of the remaining tests the result names.
+const MOST_NAMED: usize = 5;
+
+/// A clause that names the tests of a shrunk scenario, if it selects several.
+#[must_use]
+pub fn remaining_tests(runner: &dyn Runner, scenario: &Scenario) -> Option<String> {
+    let names = runner.testing(scenario).selected.filter(|names| names.len() > 1)?;
+    let (others, last) = names.split_at(names.len().saturating_sub(MOST_NAMED));
+    let start = if others.is_empty() { "" } else { "…, " };
+    Some(format!("{} tests are left ({start}{})", names.len(), last.join(", ")))
+}

@@ -10,7 +10,7 @@ use std::time::Duration;
 use seedstorm_campaign::campaign::{
     self, CampaignOptions, Coverage, CoverageGap, Frequencies, Job, ProgressListener, RecheckSample, Tally,
 };
-use seedstorm_campaign::formats;
+use seedstorm_campaign::formats::PROJECTS;
 use seedstorm_campaign::runner::{ProtocolRunner, Runner};
 use seedstorm_kernel::scenario::{Document, ScenarioError};
 use seedstorm_model::protocol::Protocol;
@@ -57,7 +57,7 @@ impl Check {
     /// # Errors
     /// The file cannot be read, or is invalid.
     pub fn load(runner: &'static dyn Runner, file: &Path) -> Result<Self, ScenarioError> {
-        Self::new(runner, formats::load(file).map_err(|mut errors| errors.swap_remove(0))?)
+        Self::new(runner, PROJECTS.get().load(file, &[]).map_err(|mut errors| errors.swap_remove(0))?)
     }
 
     /// Sets the first seed.

@@ -1,8 +1,4 @@
-//! The command line. A program gets all commands for its own protocols with
-//! `fn main() -> ExitCode { seedstorm::cli::run(&[ProtocolRunner::<MyProtocol>::NEW]) }`.
-//!
-//! Reports go to standard output, and notes and errors to standard error. The text of reports comes from
-//! [`report`](crate::report).
+//! Parses the command line, and runs its command.
 
 mod check;
 mod first_steps;
@@ -17,17 +13,15 @@ use std::time::Duration;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use crate::commands::{
-    bugs, cluster, completions, crashes, digests, explore, gate, guide, history, init, list, maelstrom, merge, new,
-    replay, run, schema, shrink, skill, sweep, test,
+    bugs, completions, digests, explore, gate, guide, history, list, merge, new, replay, run, schema, shrink, skill,
+    sweep,
 };
-#[cfg(all(feature = "images", target_os = "linux", target_arch = "x86_64"))]
-use crate::commands::{images, pack};
+use crate::options::added::{COMMANDS, Command};
 use crate::terminal::console::Console;
 use crate::terminal::error::CliError;
 pub use crate::terminal::exit::Exit;
 use crate::terminal::{heartbeat, interrupt};
 pub use scripted::{Cluster, simulate};
-use seedstorm_campaign::revision;
 use seedstorm_campaign::runner::Runner;
 use seedstorm_campaign::shipped;
 use seedstorm_kernel::panics::catch_panic;
@@ -41,31 +35,22 @@ use seedstorm_kernel::panics::catch_panic;
 #[command(name = "seedstorm", version, propagate_version = true, max_term_width = 100, arg_required_else_help = true)]
 struct Cli {
     #[command(subcommand)]
-    command: Command,
+    command: GeneralCommand,
 }
 
 #[derive(Debug, Subcommand)]
-enum Command {
+enum GeneralCommand {
     Run(run::Args),
     Replay(replay::Args),
     Sweep(sweep::Args),
     Gate(gate::Args),
-    Cluster(Box<cluster::Args>),
-    Test(test::Args),
-    Crashes(crashes::Args),
     Explore(explore::Args),
     Merge(merge::Args),
     Bugs(bugs::Args),
     Digests(digests::Args),
     Shrink(shrink::Args),
     History(history::Args),
-    Maelstrom(Box<maelstrom::Args>),
     List(list::Args),
-    Init(init::Args),
-    #[cfg(all(feature = "images", target_os = "linux", target_arch = "x86_64"))]
-    Images(images::Args),
-    #[cfg(all(feature = "images", target_os = "linux", target_arch = "x86_64"))]
-    Pack(pack::Args),
     New(new::Args),
     Guide(guide::Args),
     Skill(skill::Args),
@@ -77,14 +62,6 @@ enum Command {
 #[must_use]
 pub fn run(runners: &[&dyn Runner]) -> ExitCode {
     ExitCode::from(run_command(&std::env::args_os().collect::<Vec<_>>(), runners))
-}
-
-/// As [`run`], for a program that knows the revision of its source: `option_env!("SEEDSTORM_REVISION")`. Results and
-/// reproducers record it.
-#[must_use]
-pub fn run_built_from(revision: Option<&'static str>, runners: &[&dyn Runner]) -> ExitCode {
-    revision.into_iter().for_each(revision::set);
-    run(runners)
 }
 
 /// Gives the program texts to carry with it, before [`run`]. Those with paths such as `scenarios/raft/flapping.json`
@@ -100,42 +77,37 @@ fn run_command(words: &[OsString], runners: &[&dyn Runner]) -> u8 {
         Console::new(false).print_stderr(&text);
         return Exit::Input.code();
     }
-    let matches = command().try_get_matches_from(words);
-    let cli = match matches.and_then(|matches| Cli::from_arg_matches(&matches)) {
-        Ok(cli) => cli,
+    let Parsed { command, is_hidden } = match parse(words) {
+        Ok(parsed) => parsed,
         Err(error) => return report_usage_error(&first_steps::with_right_command(error, words, runners), words),
     };
     let _watchdog = interrupt::install();
-    #[cfg(all(feature = "images", target_os = "linux", target_arch = "x86_64"))]
-    images::print_messages();
-    let _heartbeat = (!matches!(cli.command, Command::Digests(_))).then(heartbeat::start);
-    let mut console = cli.command.console();
-    let exit = match cli.command.execute(runners, &mut console) {
+    let _heartbeat = (!is_hidden).then(heartbeat::start);
+    let mut console = command.console();
+    let exit = match execute(&*command, runners, &mut console) {
         Ok(exit) => exit,
         Err(error) => console.print_error(&error),
     };
     let (of_command, exit) = (console.exit_code_of_command, console.finish(exit));
-    of_command.filter(|_| exit == Exit::Holds).unwrap_or(if cli.command.bisects() {
+    of_command.filter(|_| exit == Exit::Holds).unwrap_or(if command.bisects() {
         exit.for_bisect()
     } else {
         exit.code()
     })
 }
 
-/// Runs a command inside a test of a program, and returns its exit code and everything that it would have printed.
-/// `args` are the arguments after the program's name. After `patience` it is interrupted, as by Ctrl-C.
-///
-/// Such commands of one process run one after another, because an interrupt concerns all of them.
+/// Runs a command inside a test, and returns its exit code and its output. After `patience` it is interrupted.
 #[must_use]
 pub fn run_captured(runners: &[&dyn Runner], args: &[String], patience: Duration) -> (Exit, String) {
-    let matches = command().try_get_matches_from(std::iter::once(&"seedstorm".to_owned()).chain(args));
-    let cli = match matches.and_then(|matches| Cli::from_arg_matches(&matches)) {
-        Ok(cli) => cli,
+    let words: Vec<OsString> =
+        ["seedstorm"].into_iter().chain(args.iter().map(String::as_str)).map(OsString::from).collect();
+    let command = match parse(&words) {
+        Ok(parsed) => parsed.command,
         Err(error) => return (Exit::Input, error.to_string()),
     };
-    let mut console = cli.command.console().capturing();
+    let mut console = command.console().capturing();
     let exit = interrupt::after(patience, || {
-        catch_panic(|| match cli.command.execute(runners, &mut console) {
+        catch_panic(|| match execute(&*command, runners, &mut console) {
             Ok(exit) => exit,
             Err(error) => console.print_error(&error),
         })
@@ -148,7 +120,30 @@ pub fn run_captured(runners: &[&dyn Runner], args: &[String], patience: Duration
 }
 
 fn command() -> clap::Command {
-    help::with_groups(Cli::command())
+    let added = COMMANDS.get().iter().map(|added| (added.options.define)(clap::Command::new(added.name)));
+    help::with_groups(Cli::command().subcommands(added))
+}
+
+struct Parsed {
+    command: Box<dyn Command>,
+    /// Whether only seedstorm itself runs this command.
+    is_hidden: bool,
+}
+
+fn parse(words: &[OsString]) -> Result<Parsed, clap::Error> {
+    let mut all = command();
+    let matches = all.try_get_matches_from_mut(words)?;
+    let (name, own) = matches.subcommand().unwrap_or(("", &matches));
+    let command = match COMMANDS.get().iter().find(|added| added.name == name) {
+        Some(added) => (added.options.parse)(own)?,
+        None => Box::new(Cli::from_arg_matches(&matches)?.command),
+    };
+    Ok(Parsed { command, is_hidden: all.find_subcommand(name).is_some_and(clap::Command::is_hide_set) })
+}
+
+fn execute(command: &dyn Command, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
+    shipped::set_protocols(runners.iter().map(|runner| (runner.name(), runner.about())).collect());
+    command.execute(runners, console)
 }
 
 /// Prints the help, the version or a usage error, and returns the exit code.
@@ -168,16 +163,12 @@ fn report_usage_error(error: &clap::Error, words: &[OsString]) -> u8 {
     if args().any(|arg| arg == "--bisect") { exit.for_bisect() } else { exit.code() }
 }
 
-impl Command {
+impl Command for GeneralCommand {
     fn console(&self) -> Console {
         match self {
             Self::Run(args) => args.options.output.console(),
-            Self::Maelstrom(args) => args.options.output.console(),
             Self::Replay(args) => args.output.console(),
-            Self::Test(args) => Console::new(args.outputs.json),
             Self::Gate(args) => Console::new(args.options.outputs.json),
-            Self::Cluster(args) => Console::new(args.options.outputs.json),
-            Self::Crashes(args) => Console::new(args.json),
             Self::Explore(args) => Console::new(args.json),
             Self::Sweep(args) => Console::new(args.json),
             Self::Merge(args) => Console::new(args.outputs.json),
@@ -185,10 +176,7 @@ impl Command {
             Self::Shrink(args) => Console::new(args.json),
             Self::History(args) => Console::new(args.json),
             Self::List(args) => Console::new(args.json),
-            #[cfg(all(feature = "images", target_os = "linux", target_arch = "x86_64"))]
-            Self::Images(_) | Self::Pack(_) => Console::new(false),
             Self::Digests(_)
-            | Self::Init(_)
             | Self::New(_)
             | Self::Guide(_)
             | Self::Skill(_)
@@ -200,21 +188,16 @@ impl Command {
     fn bisects(&self) -> bool {
         match self {
             Self::Run(args) => args.options.output.bisect,
-            Self::Maelstrom(args) => args.options.output.bisect,
             Self::Replay(args) => args.output.bisect,
             _ => false,
         }
     }
 
     fn execute(&self, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
-        shipped::set_protocols(runners.iter().map(|runner| (runner.name(), runner.about())).collect());
         match self {
             Self::Run(args) => run::execute(args, runners, console),
             Self::Replay(args) => replay::execute(args, runners, console),
-            Self::Test(args) => test::execute(args, runners, console),
             Self::Gate(args) => gate::execute(args, runners, console),
-            Self::Cluster(args) => cluster::execute(args, runners, console),
-            Self::Crashes(args) => crashes::execute(args, runners, console),
             Self::Explore(args) => explore::execute(args, runners, console),
             Self::Sweep(args) => sweep::execute(args, runners, console),
             Self::Merge(args) => merge::execute(args, runners, console),
@@ -222,14 +205,8 @@ impl Command {
             Self::Digests(args) => digests::execute(args, runners, console),
             Self::Shrink(args) => shrink::execute(args, runners, console),
             Self::History(args) => history::execute(args, console),
-            Self::Maelstrom(args) => maelstrom::execute(args, runners, console),
             Self::List(args) => list::execute(args, runners, console),
             Self::Schema(args) => schema::execute(args, runners, console),
-            Self::Init(args) => init::execute(args, runners, console),
-            #[cfg(all(feature = "images", target_os = "linux", target_arch = "x86_64"))]
-            Self::Images(args) => images::execute(args, console),
-            #[cfg(all(feature = "images", target_os = "linux", target_arch = "x86_64"))]
-            Self::Pack(args) => pack::execute(args, runners, console),
             Self::New(args) => new::execute(args, runners, console),
             Self::Guide(args) => guide::execute(args, console),
             Self::Skill(args) => skill::execute(args, console),

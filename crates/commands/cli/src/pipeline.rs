@@ -2,25 +2,18 @@
 //!
 //! Nothing here reads options or prints. The stages get plain values, and report events to a listener.
 
-mod broken_calls;
-pub(crate) mod budget;
-pub(crate) mod campaign;
-pub(crate) mod case;
-#[cfg(test)]
-mod fake;
-mod file_systems;
-pub(crate) mod files;
-mod follow_up;
-mod history_file;
-mod missing_variables;
-mod races;
-mod recheck;
+pub mod budget;
+pub mod campaign;
+pub mod case;
+pub mod fake_clock;
+pub mod files;
+pub mod follow_up;
+pub mod inspector;
+pub mod recheck;
 pub(crate) mod recording;
-mod reduction;
-pub(crate) mod reproducer_file;
+pub mod reproducer_file;
 pub(crate) mod run_page;
-pub(crate) mod run_request;
+pub mod run_request;
 pub(crate) mod saved_report;
-mod seeds;
-pub(crate) mod stages;
-mod trial;
+pub mod seeds;
+pub mod stages;

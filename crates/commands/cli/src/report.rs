@@ -3,18 +3,18 @@
 //! This module neither prints nor depends on the command line. The caller's [`TextFormat`] says how wide text is, and
 //! whether it is coloured.
 
-mod assertions;
+pub mod assertions;
 pub mod campaign;
 pub mod chart;
 pub mod files;
 pub mod history;
-pub(crate) mod html;
+pub mod html;
 mod ledger;
 pub mod listing;
 pub mod perfetto;
 mod phrases;
 pub(crate) mod question_list;
-mod restarts;
+pub mod restarts;
 pub mod run;
 pub(crate) mod scenario_list;
 pub mod shiviz;

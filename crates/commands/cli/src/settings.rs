@@ -13,17 +13,17 @@ mod values;
 
 use std::collections::BTreeSet;
 
+use seedstorm_campaign::runner::PROGRAM;
 use serde_json::Value;
 
 pub(crate) use conflicts::{give_way, given_times};
 pub(crate) use known_paths::{KnownPaths, OTHER_NAMES};
 pub(crate) use named_faults::{PlainScenario, named_kinds, plain_scenario};
 use node_settings::{inherit, own_setting};
-use seedstorm_application::spec::PROTOCOL;
 use seedstorm_base::time::Span;
 use seedstorm_campaign::shipped;
 pub(crate) use seedstorm_kernel::scenario::fault_defaults::{NEVER, is_never, random_faults};
-pub(crate) use seedstorm_kernel::scenario::plain_faults::{PlainFault, REPAIR, REPAIR_PATH, lossy_links};
+pub use seedstorm_kernel::scenario::plain_faults::{PlainFault, REPAIR, REPAIR_PATH, lossy_links};
 pub(crate) use seedstorm_kernel::scenario::setting::text_of;
 use seedstorm_kernel::scenario::{fault_defaults, plain_faults};
 use seedstorm_model::fault::Target;
@@ -179,7 +179,7 @@ pub(crate) fn too_rare(scenario: &Value, name: &str, value: &Value) -> Option<St
         None => span(value).filter(|_| fault_kind(name).is_some() && name.ends_with(".every"))?,
     };
     // An application runs for as long as its tests do.
-    let usual = (scenario["run_for"].is_null() && scenario["protocol"] != PROTOCOL).then_some(Span::secs(10));
+    let usual = (scenario["run_for"].is_null() && scenario["protocol"] != PROGRAM).then_some(Span::secs(10));
     let run_for = span(&scenario["run_for"]).or(usual).filter(|run_for| interval > run_for.times(2))?;
     let interval = Span::secs(interval.0.div_ceil(Span::secs(1).0));
     Some(format!(

@@ -9,7 +9,7 @@
 //! outcome, and [`baseline`] compares them with earlier ones. [`report::sweep`](crate::report::sweep) draws the charts
 //! and writes the page.
 
-pub(crate) mod application;
+pub mod application;
 pub mod axis;
 pub mod baseline;
 pub(crate) mod calm;
@@ -38,7 +38,7 @@ pub use seedstorm_campaign::metrics::{cell, course, sample, wire};
 use sample::{Metric, Unit};
 
 /// Returns the unit of a figure: that of its metric, or a share if it is a probability of violations.
-pub(crate) fn unit_of(metrics: &[Metric], figure: &str) -> Unit {
+pub fn unit_of(metrics: &[Metric], figure: &str) -> Unit {
     if design::is_violation(figure) {
         return Unit::Share;
     }

@@ -13,8 +13,7 @@ use super::frequencies::{Frequencies, Share};
 use super::run::Job;
 use super::seen;
 use super::tally::{Tally, is_broken};
-use crate::runner::{KERNEL_PROPERTIES, Runner};
-use seedstorm_application::spec::PROTOCOL;
+use crate::runner::{KERNEL_PROPERTIES, PROGRAM, Runner};
 use seedstorm_base::json;
 use seedstorm_base::rng::Ratio;
 use seedstorm_kernel::scenario::{Document, Expect};
@@ -371,7 +370,7 @@ fn failing_operations(tally: &Tally) -> impl Iterator<Item = CoverageGap> {
 }
 
 /// Returns the gap of a campaign whose test commands have run no test, have skipped all, or were cut short.
-pub(super) fn lacks_tests(tally: &Tally) -> Option<CoverageGap> {
+pub fn lacks_tests(tally: &Tally) -> Option<CoverageGap> {
     let (command, why) = tally.assertions.iter().find_map(|(name, it)| Some((name, it.untested.clone()?)))?;
     // Any other failure that stops the runner is reported itself, or does not occur in every run.
     let is_accepted = || tally.suite.iter().flat_map(|suite| &suite.accepted).any(|it| is_broken(it, tally));
@@ -422,7 +421,7 @@ fn lacks_workload(document: &Document) -> bool {
     // In a Compose file, `client` may be a service.
     let has_clients =
         scenario["nodes"].get("client").is_some() && (params["containers"] != true || !params["servers"].is_null());
-    document.protocol() == Some(PROTOCOL) && has_clients && scenario["workload"].get("clients").is_none()
+    document.protocol() == Some(PROGRAM) && has_clients && scenario["workload"].get("clients").is_none()
 }
 
 /// Returns the fault points that the scenario switches on, and that no run has hit.

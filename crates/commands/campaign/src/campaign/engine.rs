@@ -122,7 +122,7 @@ pub fn run(
 #[must_use]
 pub fn run_guided(
     job: &Job<'_>,
-    guided: Option<&GuidedSearch>,
+    guided: Option<&dyn GuidedSearch>,
     options: &CampaignOptions,
     stop: &AtomicBool,
     listener: &dyn ProgressListener,
@@ -142,7 +142,7 @@ pub enum Recheck {
 /// As [`run_guided`], with the choice of where runs are repeated.
 #[must_use]
 pub fn run_rechecking(
-    (job, guided): (&Job<'_>, Option<&GuidedSearch>),
+    (job, guided): (&Job<'_>, Option<&dyn GuidedSearch>),
     options: &CampaignOptions,
     recheck: Recheck,
     (stop, listener): (&AtomicBool, &dyn ProgressListener),
@@ -183,7 +183,7 @@ pub fn run_rechecking(
 
 struct Shared<'a> {
     job: &'a Job<'a>,
-    guided: Option<&'a GuidedSearch>,
+    guided: Option<&'a dyn GuidedSearch>,
     recheck: Recheck,
     options: &'a CampaignOptions,
     stop: &'a AtomicBool,
@@ -369,7 +369,7 @@ impl Shared<'_> {
         if self.stop.load(Ordering::Relaxed) {
             return Some(StopReason::Interrupted);
         }
-        if self.options.fail_fast && self.guided.is_some_and(GuidedSearch::has_found) {
+        if self.options.fail_fast && self.guided.is_some_and(|guided| !guided.findings().is_empty()) {
             return Some(StopReason::FailFast);
         }
         // The first run always starts: a time limit must not leave the campaign without any result.

@@ -267,7 +267,7 @@ impl Finding {
     }
 
     /// The same for a run that is the branch with this number.
-    pub(super) fn of_branch(mut self, number: u64) -> Self {
+    pub fn of_branch(mut self, number: u64) -> Self {
         (self.first.branch, self.cheapest.branch) = (Some(number), Some(number));
         Self { count: 0, branches: 1, failing_seeds: Vec::new(), ..self }
     }
@@ -308,7 +308,7 @@ impl fmt::Display for Finding {
 }
 
 /// Merges findings into others, and sorts them by identity.
-pub(super) fn merge(into: &mut Vec<Finding>, more: Vec<Finding>) {
+pub fn merge(into: &mut Vec<Finding>, more: Vec<Finding>) {
     if more.is_empty() {
         return;
     }

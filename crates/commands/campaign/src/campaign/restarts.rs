@@ -54,7 +54,7 @@ pub struct RestartExample {
 }
 
 /// The warnings of one run, which is a seed or the branch with this number.
-pub(super) fn of_run(seed: Seed, branch: Option<u64>, outcome: &Outcome) -> Vec<RestartWarning> {
+pub fn of_run(seed: Seed, branch: Option<u64>, outcome: &Outcome) -> Vec<RestartWarning> {
     let example = |reason: &ExitReason| RestartExample {
         reason: reason.clone(),
         seed,
@@ -77,7 +77,7 @@ pub(super) fn of_run(seed: Seed, branch: Option<u64>, outcome: &Outcome) -> Vec<
 }
 
 /// Merges warnings into others, which are sorted by service. The result does not depend on the order of merging.
-pub(super) fn merge(into: &mut Vec<RestartWarning>, more: Vec<RestartWarning>) {
+pub fn merge(into: &mut Vec<RestartWarning>, more: Vec<RestartWarning>) {
     for warning in more {
         match into.binary_search_by(|known| known.service.cmp(&warning.service)) {
             Ok(place) => into[place].add(warning),

@@ -6,32 +6,27 @@ use std::io;
 use std::ops::Range;
 use std::path::Path;
 
+use super::sections::{SECTION_TYPES, Section, Sections};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::call_summary::{self, CallCounts, Incomplete, has_no_point};
 use super::corpus::CorpusCase;
 use super::coverage::{Coverage, CoverageGap, TooFewRuns, holds_unless_seen};
 use super::determinism::DeterminismCheck;
 use super::explored::Explored;
-use super::finding::{Artifacts, Finding};
+use super::finding::Finding;
 use super::frequencies::Frequencies;
 use super::guided::GuidedResults;
 use super::pairs::{self, MissingPair, Together};
 use super::run::{Job, SeedResult};
-use super::store_test::StoreTest;
 use super::tally::Tally;
 use super::verdict::{CampaignVerdict, UnusableFile};
-use crate::accept::AcceptEntry;
 use crate::revision::revision;
-use seedstorm_application::large_suite::Extent;
 use seedstorm_base::atomic_file::write_atomically;
 use seedstorm_base::json;
 use seedstorm_base::rng::Seed;
 use seedstorm_explore::Exploration;
 use seedstorm_kernel::scenario::{FORMAT, Scenario};
-use seedstorm_oracle::history::JointCoverage;
-use seedstorm_oracle::results::CallResults;
 
 /// The results of a campaign.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -73,7 +68,6 @@ pub struct Results {
 
 /// The results of one scenario.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
 pub struct ScenarioResults {
     /// Path of the scenario.
     pub file: String,
@@ -109,9 +103,7 @@ pub struct ScenarioResults {
     /// What no run of its protocol can show.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub blind_spot: Option<String>,
-    /// What the workload checks, if the scenario tests the promise of a replicated store.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub store: Option<StoreTest>,
+
     /// The promises that its settings give up.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub gives_up: Vec<String>,
@@ -139,27 +131,9 @@ pub struct ScenarioResults {
     /// What the guided search has done, if there was one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub guided: Option<GuidedResults>,
-    /// What breaking each call has shown, if `test` has done that. Its findings include the accepted ones.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub calls: Option<CallResults>,
-    /// The number of shards among which the calls were divided, if they were.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub call_shards: Option<u64>,
-    /// How far the calls had been tried when the time limit ended that, if it did.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub incomplete: Option<Incomplete>,
-    /// Which tests the seeds of a large suite have run.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub extent: Option<Extent>,
-    /// What this command has covered together with earlier ones, if their results have ordered its attempts.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub joint_coverage: Option<JointCoverage>,
-    /// The reports of the first few violations among the calls.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub call_reports: Vec<Artifacts>,
-    /// The known findings of a suite, which do not change the verdict.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub accept: Vec<AcceptEntry>,
+    /// What only some kinds of system have.
+    #[serde(flatten)]
+    pub sections: Sections,
 }
 
 impl ScenarioResults {
@@ -175,7 +149,7 @@ impl ScenarioResults {
             doubts: job.doubts(),
             forbidding_checks: checks.iter().filter(|name| holds_unless_seen(job.runner, name)).cloned().collect(),
             checks,
-            store: StoreTest::of(job.document.value()),
+            sections: SECTION_TYPES.get().of_job(job),
             ..Self::default()
         }
     }
@@ -201,28 +175,18 @@ impl ScenarioResults {
         let vacuous = (!self.missing.is_empty()).then_some(CampaignVerdict::Vacuous);
         let findings = self.tally.findings.iter().map(of_finding);
         let explored = self.explored.as_ref().map(Explored::verdict);
-        let calls = self.new_call_findings().iter().any(|it| !it.rule.is_warning()).then_some(CampaignVerdict::Safety);
-        let incomplete = (self.is_incomplete() || self.has_untried_calls()).then_some(CampaignVerdict::Incomplete);
         findings
-            .chain([differed, vacuous, explored, calls, incomplete].into_iter().flatten())
+            .chain([differed, vacuous, explored].into_iter().flatten())
+            .chain(self.sections.iter().map(Section::verdict))
             .min()
             .unwrap_or(CampaignVerdict::Holds)
     }
 
-    /// The report and the answer of the broken call with this reproducer, if it has them.
-    #[must_use]
-    pub fn call_report(&self, reproducer: Option<&str>) -> Option<&Artifacts> {
-        self.call_reports.iter().find(|kept| Some(&*kept.reproducer) == reproducer)
-    }
-
     /// Fills [`missing`](Self::missing) and [`too_few`](Self::too_few), given what is usual for the scenario.
     pub fn find_coverage_gaps(&mut self, job: &Job<'_>, usual: Option<&Frequencies>) {
-        Coverage { missing: self.missing, too_few: self.too_few } = Coverage::of(job, &self.tally, usual);
-        // The seeds of a store take turns among its faults, so a few cannot have all.
-        if self.store.is_some() {
-            self.too_few.clear();
-            self.missing.extend(StoreTest::gap(&self.tally));
-        }
+        let mut coverage = Coverage::of(job, &self.tally, usual);
+        self.sections.iter().for_each(|section| section.correct_coverage(&self.tally, &mut coverage));
+        Coverage { missing: self.missing, too_few: self.too_few } = coverage;
         let bug = job.bugs().into_iter().find(|bug| Some(bug.name) == self.bug.as_deref());
         if let Some(bug) = bug.filter(|_| self.must_find_bug && self.tally.findings.is_empty()) {
             let (name, needs, scenario) = (bug.name.to_owned(), bug.reached.to_owned(), self.file.clone());
@@ -243,16 +207,6 @@ impl ScenarioResults {
         }
     }
 
-    /// Fills [`missing`](Self::missing) for the merged shards of a suite.
-    pub fn find_gaps_of_shards(&mut self) {
-        self.missing
-            .retain(|gap| matches!(gap, CoverageGap::AnyCall | CoverageGap::AnyPair | CoverageGap::AnyWrite { .. }));
-        self.missing.extend(CoverageGap::of_suite(&self.tally));
-        let points = self.call_shards.and(self.calls.as_ref()).map_or(0, |calls| CallCounts::of(calls).remaining);
-        self.missing.extend((points > 0).then_some(CoverageGap::Calls { points }));
-        self.find_missing_seeds();
-    }
-
     fn is_same_campaign(&self, other: &Self) -> bool {
         // A shard may have ended before its first seed.
         let is_known = self.tally.suite.is_some() && self.tally.runs > 0 && other.tally.runs > 0;
@@ -267,36 +221,11 @@ impl ScenarioResults {
         lengths.sum::<Option<u128>>() == Some(self.tally.runs.into())
     }
 
-    /// In how many runs a failed test has run. A seed of a large suite may end before it.
-    #[must_use]
-    pub fn runs_with(&self, finding: &Finding) -> u64 {
-        let test = self.tally.assertions.get(finding.name()).filter(|_| self.extent.is_some());
-        test.map_or(self.tally.runs, |test| test.passed + finding.count)
-    }
-
-    /// Whether the time limit has left out calls or tests.
-    #[must_use]
-    pub fn is_incomplete(&self) -> bool {
-        self.incomplete.is_some() || matches!(self.extent, Some(Extent::OutOfTime(_)))
-    }
-
-    /// The other shards try the calls that one leaves.
-    fn has_untried_calls(&self) -> bool {
-        let calls = self.calls.as_ref().filter(|calls| self.call_shards.is_none() && !has_no_point(calls));
-        calls.is_some_and(|calls| !calls.has_reference || CallCounts::of(calls).remaining > 0)
-            || !self.unconfirmed_call_findings().is_empty()
-    }
-
     /// Adds the results of another part of the same campaign.
     fn merge(&mut self, other: Self) {
         self.tally.merge(other.tally);
         self.must_find_bug |= other.must_find_bug;
-        self.add_accepted(other.accept);
-        self.call_reports.extend(other.call_reports);
-        self.call_shards = self.call_shards.max(other.call_shards);
-        self.incomplete = self.incomplete.or(other.incomplete);
-        self.extent = self.extent.take().or(other.extent);
-        self.joint_coverage = JointCoverage::merged(self.joint_coverage, other.joint_coverage);
+
         self.recheck.merge(other.recheck);
         self.seeds.extend(other.seeds);
         if let Some(more) = other.guided {
@@ -470,10 +399,8 @@ impl Results {
             {
                 return Err(format!("seeds {} to {} of {} were already merged", twice[0], twice[1] - 1, scenario.file));
             }
-            if !call_summary::merge(&mut known.calls, scenario.calls.take()) {
-                let remedy = "run all shards with the same code, programs and options, on one type of processor";
-                return Err(format!("{} makes other calls than in the other results; {remedy}", scenario.file));
-            }
+            let sections = std::mem::take(&mut scenario.sections);
+            known.sections.merge(sections).map_err(|why| format!("{} {why}", scenario.file))?;
             known.merge(scenario);
         }
         self.scenarios.sort_by(|a, b| (&a.file, &a.bug).cmp(&(&b.file, &b.bug)));

@@ -248,7 +248,8 @@ impl<'e> Job<'e> {
             }
             let (scenario, result) = ran?;
             let settings = pairs::settings(&self.runner.params(&scenario)?, &self.document.value()["params"]);
-            let run = SeedResult::of(seed, &scenario.expect, &result.outcome).with_tests(&scenario, &result.outcome);
+            let run = SeedResult::of(seed, &scenario.expect, &result.outcome);
+            let run = run.with_tests(self.runner, &scenario, &result.outcome);
             let unchecked = unchecked_in_run(&scenario, &result.outcome);
             Ok((!result.interrupted).then_some(SeedResult { settings, unchecked, ..run }))
         };
@@ -306,8 +307,8 @@ impl SeedResult {
     }
 
     /// Adds the results of the single tests, if the scenario is a whole suite.
-    pub(super) fn with_tests(self, scenario: &Scenario, outcome: &Outcome) -> Self {
-        let Some(suite) = SuiteRun::of(scenario, outcome) else { return self };
+    pub(super) fn with_tests(self, runner: &dyn Runner, scenario: &Scenario, outcome: &Outcome) -> Self {
+        let Some(suite) = SuiteRun::of(runner, scenario, outcome) else { return self };
         let first = suite.failures.iter().find(|failure| !is_injected(&failure.evidence));
         Self { verdict: first.cloned().map_or(SeedVerdict::Holds, SeedVerdict::Failed), suite: Some(suite), ..self }
     }

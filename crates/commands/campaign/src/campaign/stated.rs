@@ -7,7 +7,7 @@ use seedstorm_model::fault::spec::Faults;
 use seedstorm_model::fault::{FaultEntry, FaultKind};
 
 /// What the `faults` section of a scenario says about when its faults begin.
-pub(crate) struct Stated {
+pub struct Stated {
     /// The ids of the faults under `timeline`.
     scripted: BTreeSet<String>,
     /// Those of them that have no trigger.
@@ -17,7 +17,8 @@ pub(crate) struct Stated {
 }
 
 impl Stated {
-    pub(crate) fn new(faults: &Faults) -> Self {
+    /// What these faults of a scenario state.
+    pub fn new(faults: &Faults) -> Self {
         let mut triggered_prefixes = Vec::new();
         for (number, section) in std::iter::once(faults).chain(&faults.also).map(to_value).enumerate() {
             let suffix = if number == 0 { String::new() } else { format!(".{number}") };
@@ -32,13 +33,14 @@ impl Stated {
         }
     }
 
-    pub(crate) fn is_scripted(&self, entry: &FaultEntry) -> bool {
+    /// Whether the scenario has this entry in its timeline.
+    pub fn is_scripted(&self, entry: &FaultEntry) -> bool {
         self.scripted.contains(&entry.id)
     }
 
     /// Returns whether the scenario gives this fault a trigger. The entry does not show that: it loses its trigger in
     /// an executed plan, and a search may add an anchor.
-    pub(crate) fn has_trigger(&self, entry: &FaultEntry) -> bool {
+    pub fn has_trigger(&self, entry: &FaultEntry) -> bool {
         if self.is_scripted(entry) {
             return !self.timed.contains(&entry.id);
         }
@@ -46,7 +48,7 @@ impl Stated {
     }
 
     /// Returns whether the scenario could have drawn any other time for this fault.
-    pub(crate) fn may_move(&self, entry: &FaultEntry) -> bool {
+    pub fn may_move(&self, entry: &FaultEntry) -> bool {
         !self.is_scripted(entry) && !self.has_trigger(entry)
     }
 

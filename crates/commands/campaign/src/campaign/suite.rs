@@ -2,10 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use seedstorm_application::stored;
-use seedstorm_kernel::scenario::{Scenario, ScenarioError};
-use seedstorm_kernel::sim::Failure;
-use seedstorm_model::failure::FailureCause;
 use serde::{Deserialize, Serialize};
 
 pub use super::finding::Disturbance;
@@ -37,17 +33,6 @@ pub struct SuiteTally {
     /// Whether a machine has listened on several ports at once, as one does whose test starts a cluster.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_several_servers: bool,
-}
-
-/// If this is the failure of one test of a suite, makes the runs of a scenario fail only if that test does.
-///
-/// # Errors
-/// The settings of the scenario are invalid.
-pub fn select_test(scenario: &mut Scenario, failure: &Failure) -> Result<(), ScenarioError> {
-    if !matches!(FailureCause::of(&failure.evidence), FailureCause::SuiteTest { .. }) {
-        return Ok(());
-    }
-    stored::edit(&mut scenario.params, |settings| settings.only_test = Some(failure.property.clone()))
 }
 
 impl SeedResult {

@@ -1,8 +1,7 @@
 //! One run of a test suite, which can fail several tests.
 
-use seedstorm_application::spec::PROTOCOL;
-use seedstorm_application::stored;
 use seedstorm_base::time::Span;
+use seedstorm_kernel::runner::{Runner, Testing};
 use seedstorm_kernel::scenario::{Expect, Scenario};
 use seedstorm_kernel::sim::{Failure, FailureKind, Outcome};
 use seedstorm_model::failure::INJECTED_ERROR;
@@ -25,9 +24,9 @@ pub struct SuiteRun {
 
 impl SuiteRun {
     /// Returns `None` unless the scenario is a whole suite.
-    pub(super) fn of(scenario: &Scenario, outcome: &Outcome) -> Option<Self> {
-        let is_whole_suite = || stored::read(&scenario.params).is_ok_and(|it| it.suite && it.only_test.is_none());
-        (scenario.protocol == PROTOCOL && scenario.expect == Expect::Holds && is_whole_suite()).then(|| Self {
+    pub(super) fn of(runner: &dyn Runner, scenario: &Scenario, outcome: &Outcome) -> Option<Self> {
+        let Testing { is_suite, judges_one_test, .. } = runner.testing(scenario);
+        (is_suite && !judges_one_test && scenario.expect == Expect::Holds).then(|| Self {
             failures: failures_of(outcome),
             delay: outcome.delays.iter().map(|delay| delay.fixed.by).max().unwrap_or_default(),
             obstacles: outcome.obstacles.clone(),

@@ -237,7 +237,7 @@ impl Tally {
 }
 
 /// Whether a test has failed in every run, and is not known to pass without faults.
-pub(super) fn is_broken(finding: &Finding, tally: &Tally) -> bool {
+pub fn is_broken(finding: &Finding, tally: &Tally) -> bool {
     finding.count == tally.runs && finding.disturbance().is_none_or(|least| least == Disturbance::AlwaysFails)
 }
 

@@ -8,12 +8,12 @@ use seedstorm_kernel::sim::{Failure, Outcome};
 use seedstorm_model::fault::trigger::Unreached;
 use seedstorm_model::fault::{FaultKind, FaultPlan};
 
+use super::PROJECT_CHANGES;
 use super::Search;
 use super::identity::failures;
 use crate::campaign::answer::failure_title;
 use crate::campaign::suite::is_injected;
 use crate::campaign::{CorpusSearch, CorpusStatus};
-use crate::selection::missing_tests;
 
 /// Maximum number of events in the runs of one case.
 const EVENTS: u64 = 20_000_000;
@@ -87,18 +87,19 @@ impl Observation {
         }
         let Some(property) = wanted.property() else { return seen };
         // The tests of a broken call may fail with the injected error, which does not keep its rule from being checked.
-        if stored.is_broken_call() && outcome.violation.is_none() {
+        if search.is_broken_call && outcome.violation.is_none() {
             seen.others.clear();
         }
-        seen.obstacle = if let Some(test) = missing_tests(&stored.scenario, outcome).into_iter().next() {
-            Some(Obstacle::MissingTest(test))
-        } else if !seen.others.is_empty() && !is_excused && !wanted.has_passed_in(outcome) {
-            Some(Obstacle::OtherFailure)
-        } else if wanted.is_unchecked_in(outcome) {
-            Some(Obstacle::Unchecked(property.to_owned()))
-        } else {
-            idle
-        };
+        seen.obstacle =
+            if let Some(test) = PROJECT_CHANGES.get().missing_tests(&stored.scenario, outcome).into_iter().next() {
+                Some(Obstacle::MissingTest(test))
+            } else if !seen.others.is_empty() && !is_excused && !wanted.has_passed_in(outcome) {
+                Some(Obstacle::OtherFailure)
+            } else if wanted.is_unchecked_in(outcome) {
+                Some(Obstacle::Unchecked(property.to_owned()))
+            } else {
+                idle
+            };
         seen
     }
 

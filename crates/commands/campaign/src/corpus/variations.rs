@@ -14,6 +14,7 @@ use seedstorm_model::fault::{Fault, FaultEntry, FaultKind, FaultPlan};
 use seedstorm_model::process::anchor::Anchor;
 use seedstorm_model::process::jitter::DelayedThreads;
 
+use super::PROJECT_CHANGES;
 use super::period::Period;
 use super::{Search, StoredCase};
 use crate::campaign::stated::Stated;
@@ -90,7 +91,7 @@ impl<'a> Variations<'a> {
         let (timeline, stated) = (&stored.plan.timeline, Stated::new(&stored.scenario.faults));
         let (mut timed, mut tied, mut is_scripted) = (Vec::new(), Vec::new(), false);
         // The overrides of a model checker's run fit only their exact times.
-        let may_move = search.failure.property().is_some() && !stored.is_broken_call() && stored.plan.waits.is_empty();
+        let may_move = search.failure.property().is_some() && !search.is_broken_call && stored.plan.waits.is_empty();
         for (index, entry) in timeline.iter().enumerate().filter(|_| may_move) {
             match entry.at {
                 _ if matches!(entry.kind, Fault::Jitter(_)) => continue,
@@ -102,7 +103,8 @@ impl<'a> Variations<'a> {
         }
         let has_quiet_end = !search.failure.is_of_suite();
         let needs_period = !timed.is_empty() || !tied.is_empty() && has_quiet_end;
-        let period = needs_period.then(|| Period::of_today(search)).flatten().unwrap_or_else(|| Period::stored(search));
+        let period = needs_period.then(|| PROJECT_CHANGES.get().period(search.runner, search.stored)).flatten();
+        let period = period.unwrap_or_else(|| Period::stored(search));
         let earliest = timed.iter().map(|&index| &timeline[index]).min_by_key(|entry| entry.at);
         let is_after_start =
             |id: &str| tied.iter().any(|&index| timeline[index].id == id && follows_start(&timeline[index]));
@@ -204,7 +206,7 @@ impl<'a> Variations<'a> {
                 *at = at.map(moved);
             }
         }
-        let (stored_end, follows_test) = (Time::ZERO + scenario.run_for, self.period.quiet_after.is_some());
+        let (stored_end, follows_test) = (Time::ZERO + scenario.run_for, self.period.quiet_end.is_some());
         if follows_test && (!self.is_scripted || to != self.first) {
             self.period.apply(scenario);
             let least = if has_open_end { Time::ZERO } else { self.period.end.max(stored_end) };

@@ -15,7 +15,7 @@ pub(super) enum Kind {
 
 /// A built-in protocol, scenario or sweep.
 pub(super) struct Entry {
-    pub(super) kind: Kind,
+    pub kind: Kind,
     pub(super) name: &'static str,
     pub(super) about: String,
 }

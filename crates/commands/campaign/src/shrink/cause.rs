@@ -68,7 +68,7 @@ impl Search<'_> {
         Some(false)
     }
 
-    pub(super) fn without_faults(&self, mut scenario: Scenario, points: &[Element]) -> Scenario {
+    pub fn without_faults(&self, mut scenario: Scenario, points: &[Element]) -> Scenario {
         scenario.faults.timeline.clear();
         scenario.faults.messages.clear();
         for part in points.iter().chain(&[Element::Loss, Element::Duplicates]) {

@@ -36,7 +36,7 @@ fn has_same_load(one: &Scenario, other: &Scenario) -> bool {
 impl Search<'_> {
     /// Verifies the best case. If that fails, or no run is left for it, the search falls back to the latest case that
     /// can be verified, and this returns `false`.
-    pub(super) fn checkpoint(&mut self) -> bool {
+    pub fn checkpoint(&mut self) -> bool {
         let mut cases = std::mem::take(&mut self.controls.unverified);
         if !self.is_expensive || self.passes_controls(&self.best.scenario.clone()) {
             self.controls.verified = self.best.clone();
@@ -59,7 +59,7 @@ impl Search<'_> {
     }
 
     /// Continues from an earlier case, which has been verified.
-    pub(super) fn go_back_to(&mut self, case: Case) {
+    pub fn go_back_to(&mut self, case: Case) {
         self.controls.unverified.clear();
         self.controls.verified = case.clone();
         self.best = case;
@@ -67,7 +67,7 @@ impl Search<'_> {
     }
 
     /// Whether the control runs of a scenario are known to pass. One that the verified case fails too does not count.
-    pub(super) fn passes_controls(&mut self, scenario: &Scenario) -> bool {
+    pub fn passes_controls(&mut self, scenario: &Scenario) -> bool {
         let verified = self.controls.verified.scenario.clone();
         if *scenario == verified {
             return true;
@@ -102,7 +102,7 @@ impl Search<'_> {
     }
 
     /// Under how many seeds a candidate has been rejected.
-    pub(super) fn tries_of(&self, candidate: &Scenario) -> u32 {
+    pub fn tries_of(&self, candidate: &Scenario) -> u32 {
         self.rejected.iter().find(|known| known.scenario == *candidate).map_or(0, |known| known.tries)
     }
 

@@ -132,7 +132,7 @@ impl Case {
 
 impl Search<'_> {
     /// Removes the faults that begin after the violation, or never.
-    pub(super) fn drop_late_faults(&mut self) {
+    pub fn drop_late_faults(&mut self) {
         let mut candidate = self.best.scenario.clone();
         candidate.faults.timeline.retain(|entry| self.best.has_begun_by(entry, self.best.failure.at));
         if candidate != self.best.scenario {

@@ -60,7 +60,7 @@ pub struct Size {
 }
 
 impl Size {
-    pub(super) fn of(scenario: &Scenario, groups: &[&str]) -> Self {
+    pub fn of(scenario: &Scenario, groups: &[&str]) -> Self {
         let policy = policy_of(scenario);
         Self {
             faults: scenario.faults.timeline.len(),

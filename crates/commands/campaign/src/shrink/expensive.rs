@@ -7,11 +7,11 @@
 //! 5. If the result rarely fails under other seeds, its faults may only shift a race. Look for that race without them.
 
 use super::Conclusion;
+use super::added_passes::Pass;
 use super::elements::{equalise_operations, keep_clients};
 use super::minimality::Minimality;
 use super::passes::add_slack;
 use super::search::{Case, Search};
-use crate::anchoring;
 use seedstorm_base::rng::Ratio;
 use seedstorm_base::time::Span;
 use seedstorm_kernel::scenario::Scenario;
@@ -77,8 +77,7 @@ impl Search<'_> {
 
     /// Keeps back the runs for the last steps and, if there are faults, this many more.
     fn reserve_also(&mut self, more: u64) {
-        let scenario = &self.best.scenario;
-        let needs_anchors = anchoring::applies(self.runner, scenario, &scenario.faults.timeline);
+        let needs_anchors = self.can_anchor(&self.best.scenario.faults.timeline);
         self.reserve(FOR_CONTROLS + FOR_ANCHORS * u64::from(needs_anchors) + more * u64::from(self.has_faults()));
     }
 
@@ -102,7 +101,7 @@ impl Search<'_> {
     }
 
     /// Removes halves of the faults, and then single ones, but not all.
-    pub(super) fn bisect_faults(&mut self, tries: u32) {
+    pub fn bisect_faults(&mut self, tries: u32) {
         let mut timeline = self.best.scenario.faults.timeline.clone();
         self.reduce(&mut timeline, |search, rest| {
             let mut candidate = search.best.scenario.clone();
@@ -118,10 +117,10 @@ impl Search<'_> {
             search.cut_at_violation();
             search.bisect_faults(1);
             search.reserve_also(0);
-            search.drop_tests();
+            search.apply(Pass::DropTests);
             // An anchor counts calls, so it would move with each operation that is removed.
             if search.fault_count() > 1 && search.best.operations().is_empty() {
-                search.tie_faults();
+                search.apply(Pass::TieFaults);
                 search.bisect_faults(1);
             }
             search.cut_at_violation();
@@ -201,11 +200,11 @@ impl Search<'_> {
 
     /// Tries to remove the faults that have only led the program to the place where another one strikes.
     fn retry_faults(&mut self, tries: u32) {
-        self.isolate_anchored();
+        self.apply(Pass::IsolateAnchored);
         if self.fault_count() > 1 {
-            self.tie_faults();
+            self.apply(Pass::TieFaults);
             self.bisect_faults(1);
-            self.merge_faults();
+            self.apply(Pass::MergeFaults);
         }
         self.redraws_late = self.runner.has_anchors();
         for tries in [tries.min(FEW_TRIES), tries.min(self.budget.tries), tries] {
@@ -243,7 +242,7 @@ impl Search<'_> {
         });
         self.reserve(u64::from(self.has_injected_bug));
         self.drop_late_faults();
-        self.anchor_faults();
+        self.apply(Pass::AnchorFaults);
         self.checkpoint();
         minimality.update_faults(&self.best.scenario.faults.timeline);
         self.reserve(0);

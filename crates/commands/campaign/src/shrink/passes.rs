@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use super::elements::{self, Element, keep_clients, set_workload};
 use super::search::Search;
-use seedstorm_application::stored;
 use seedstorm_base::ids::{ClientId, NodeId, OpId};
 use seedstorm_base::rng::Ratio;
 use seedstorm_base::time::{Span, Time};
@@ -29,12 +28,12 @@ pub(super) fn add_slack(time: Span) -> Span {
 impl Search<'_> {
     /// Whether the run judges a broken call. It then ends by itself, and is compared with a run without faults that had
     /// the same settings.
-    pub(super) fn is_stepped(&self) -> bool {
-        stored::is_stepped(&self.best.scenario)
+    pub fn is_stepped(&self) -> bool {
+        self.runner.testing(&self.best.scenario).is_stepped
     }
 
     /// Cuts off the run after the violation.
-    pub(super) fn cut_tail(&mut self) {
+    pub fn cut_tail(&mut self) {
         let mut shorter = self.best.scenario.clone();
         let at = self.best.failure.at;
         let horizon = Time::ZERO + shorter.run_for;

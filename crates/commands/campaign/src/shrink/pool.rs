@@ -28,15 +28,15 @@ use seedstorm_model::process::anchor::Route;
 const MOST_BOOTS: usize = 4;
 
 /// A run that the search asks for.
-pub(super) struct Trial {
-    pub(super) scenario: Scenario,
-    pub(super) branch: Option<Branch>,
+pub struct Trial {
+    pub scenario: Scenario,
+    pub branch: Option<Branch>,
     /// The last instant that it has in common with other trials.
-    pub(super) shared_until: Option<Time>,
+    pub shared_until: Option<Time>,
     /// Whether to record the fate of every message.
-    pub(super) records_fates: bool,
+    pub records_fates: bool,
     /// Whether to record the anchors that programs reach.
-    pub(super) records_route: bool,
+    pub records_route: bool,
 }
 
 impl From<Scenario> for Trial {
@@ -46,11 +46,11 @@ impl From<Scenario> for Trial {
 }
 
 /// A trial that has run to its end.
-pub(super) struct Finished {
-    pub(super) scenario: Scenario,
-    pub(super) outcome: Outcome,
+pub struct Finished {
+    pub scenario: Scenario,
+    pub outcome: Outcome,
     pub(super) fates: Vec<MessageOverride>,
-    pub(super) route: Route,
+    pub route: Route,
     /// The history of the clients, if runs are expensive.
     pub(super) history: Vec<Event>,
 }
@@ -68,7 +68,7 @@ pub(super) struct Started {
 }
 
 /// Threads that run trials in the order in which they are started.
-pub(super) struct Pool {
+pub struct Pool {
     /// One queue for all threads, or one for each.
     queues: Vec<Sender<Task>>,
     jobs: NonZeroUsize,
@@ -76,7 +76,7 @@ pub(super) struct Pool {
 
 impl Pool {
     /// Gives `act` a pool of this many threads.
-    pub(super) fn with<T>(runner: &dyn Runner, jobs: NonZeroUsize, act: impl FnOnce(&Self) -> T) -> T {
+    pub fn with<T>(runner: &dyn Runner, jobs: NonZeroUsize, act: impl FnOnce(&Self) -> T) -> T {
         let is_expensive = runner.capabilities().has_expensive_runs;
         let (queues, threads_each) = if is_expensive { (jobs.get().min(MOST_BOOTS), 1) } else { (1, jobs.get()) };
         thread::scope(|scope| {

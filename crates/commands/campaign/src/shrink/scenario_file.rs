@@ -1,16 +1,16 @@
 //! Turns a shrunk case into a scenario file that people can read, edit, and use as a test.
 
+use super::added_passes::PASSES;
 use crate::campaign::answer::failure_title;
 use serde_json::{Map, Value};
 
-use seedstorm_application::stored::unpin_images;
 use seedstorm_base::json::to_value;
 use seedstorm_kernel::scenario::{Reproducer, Scenario};
 use seedstorm_kernel::sim::config::{ClockConfig, DiskConfig, EventBudget, NetworkConfig, NodeConfig, Outside};
 use seedstorm_kernel::sim::{Failure, FailureKind};
 
 /// Describes the purpose of the file in a few sentences.
-pub(super) fn about(scenario: &Scenario, failure: &Failure, reproducer: &Reproducer, why: &str) -> String {
+pub fn about(scenario: &Scenario, failure: &Failure, reproducer: &Reproducer, why: &str) -> String {
     let seed = reproducer.seed.map_or_else(String::new, |seed| format!(" with seed {seed}"));
     let bug = scenario.bug.as_ref().map_or_else(String::new, |bug| format!(" with the bug {bug} injected"));
     let Failure { property, evidence, .. } = failure;
@@ -41,7 +41,7 @@ pub fn text(scenario: &Scenario) -> String {
     ];
     // As a regression test, it must use the images that have the fix.
     if let Some(Value::Object(params)) = value.get_mut("params") {
-        unpin_images(params);
+        PASSES.get().unpin(params);
     }
     let Some(fields) = value.as_object_mut() else { return String::new() };
     for (name, plain) in plain {
@@ -93,7 +93,7 @@ const ORDER: [&str; 31] = [
     "outside",
 ];
 
-pub(super) fn format_fields(fields: &Map<String, Value>) -> String {
+pub fn format_fields(fields: &Map<String, Value>) -> String {
     let place = |name: &str| ORDER.iter().position(|&known| known == name).unwrap_or(ORDER.len());
     let mut names: Vec<&String> = fields.keys().collect();
     names.sort_by_key(|name| place(name));

@@ -23,12 +23,12 @@ use seedstorm_model::process::jitter::Delay;
 use seedstorm_model::workload::ClientPolicy;
 
 /// A search for a smaller scenario.
-pub(super) struct Search<'a> {
-    pub(super) runner: &'a dyn Runner,
+pub struct Search<'a> {
+    pub runner: &'a dyn Runner,
     pool: &'a Pool,
     /// The failure as it was stored, until a run has reproduced it.
     stored: Option<Failure>,
-    pub(super) best: Case,
+    pub best: Case,
     /// Whether runs take so long that the search must do with few of them.
     pub(super) is_expensive: bool,
     pub(super) controls: Controls,
@@ -37,32 +37,32 @@ pub(super) struct Search<'a> {
     /// How many runs the current pass must leave to later ones.
     reserved: u64,
     /// How harsh a candidate may be.
-    pub(super) limits: Limits,
+    pub limits: Limits,
     pub(super) budget: ShrinkBudget,
     began: Instant,
     /// The limit of the current pass.
     until: Limit,
     /// The longest run that is accepted: a smaller scenario must not take longer than the original.
-    pub(super) longest: Time,
+    pub longest: Time,
     /// How long the faults of the original last, if it violates safety and goes on beyond them, as until its history
     /// is judged. Then that is the limit, since the heal takes another time in each candidate.
-    pub(super) longest_faults: Option<Span>,
+    pub longest_faults: Option<Span>,
     /// How many tests the original runs, or zero if that is not known.
-    pub(super) test_count: usize,
-    pub(super) stop: &'a AtomicBool,
+    pub test_count: usize,
+    pub stop: &'a AtomicBool,
     listener: &'a dyn ShrinkListener,
     /// Whether an injected bug causes the failure. The correct code must then pass every candidate.
-    pub(super) has_injected_bug: bool,
+    pub has_injected_bug: bool,
     /// Whether every other try of a candidate keeps its draws up to its first fault, and so can start from a snapshot.
     pub(super) redraws_late: bool,
     /// Number of fresh seeds used so far.
     fresh: u64,
-    pub(super) runs: u64,
+    pub runs: u64,
     pub(super) events: u64,
 }
 
 /// Numbered trials, whose results the search takes in order. Dropping them cancels those that it has not taken.
-pub(super) struct Trials<'t> {
+pub struct Trials<'t> {
     first: u32,
     numbers: std::ops::Range<u32>,
     make: Box<dyn Fn(u32) -> Trial + 't>,
@@ -70,7 +70,7 @@ pub(super) struct Trials<'t> {
 }
 
 impl<'t> Trials<'t> {
-    pub(super) fn new(numbers: std::ops::Range<u32>, make: impl Fn(u32) -> Trial + 't) -> Self {
+    pub fn new(numbers: std::ops::Range<u32>, make: impl Fn(u32) -> Trial + 't) -> Self {
         Self { first: numbers.start, numbers, make: Box::new(make), started: VecDeque::new() }
     }
 }
@@ -85,24 +85,24 @@ struct Limit {
 
 /// A failing scenario with an explicit timeline and fixed seeds.
 #[derive(Clone, Debug)]
-pub(super) struct Case {
-    pub(super) scenario: Scenario,
-    pub(super) failure: Failure,
+pub struct Case {
+    pub scenario: Scenario,
+    pub failure: Failure,
     pub(super) digest: Digest,
-    pub(super) plan: FaultPlan,
+    pub plan: FaultPlan,
     /// The fault points that its run hits.
-    pub(super) points: Vec<Element>,
+    pub points: Vec<Element>,
     /// The operations that clients send in its run, if runs are expensive and the history shows them.
     pub(super) sent: Option<Vec<Sent>>,
     /// The tests that its run reports.
-    pub(super) tests: Vec<ReportedTest>,
+    pub tests: Vec<ReportedTest>,
     /// The delays that `jitter` faults cause in its run.
-    pub(super) delays: Vec<Delay>,
+    pub delays: Vec<Delay>,
 }
 
 /// The result of trying a candidate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum AttemptResult {
+pub enum AttemptResult {
     /// It reproduces the failure, and is the best case now.
     Reproduced,
     /// It did not reproduce the failure in this many runs.
@@ -110,7 +110,7 @@ pub(super) enum AttemptResult {
 }
 
 impl AttemptResult {
-    pub(super) fn is_reproduced(self) -> bool {
+    pub fn is_reproduced(self) -> bool {
         self == Self::Reproduced
     }
 }
@@ -118,7 +118,7 @@ impl AttemptResult {
 impl<'a> Search<'a> {
     /// Starts a search with this scenario. If it does not reproduce the failure, the error contains the failure that
     /// occurs instead.
-    pub(super) fn begin(
+    pub fn begin(
         (runner, pool): (&'a dyn Runner, &'a Pool),
         scenario: Scenario,
         limits: Limits,
@@ -212,7 +212,7 @@ impl<'a> Search<'a> {
     }
 
     /// Makes the next passes leave this many runs to later ones, but no more than a third of the whole budget.
-    pub(super) fn reserve(&mut self, runs: u64) {
+    pub fn reserve(&mut self, runs: u64) {
         self.reserved = runs.min(self.runs_left().saturating_add(self.runs.saturating_sub(1)) / 3);
     }
 
@@ -239,7 +239,7 @@ impl<'a> Search<'a> {
     }
 
     /// Returns whether the current pass has reached its limit.
-    pub(super) fn is_at_limit(&self) -> bool {
+    pub fn is_at_limit(&self) -> bool {
         self.is_stopped()
             || self.runs >= self.until.runs
             || self.reserved > 0 && self.runs_left() <= self.reserved
@@ -256,7 +256,7 @@ impl<'a> Search<'a> {
     }
 
     /// Returns whether no further run may take place, in any pass.
-    pub(super) fn is_spent(&self) -> bool {
+    pub fn is_spent(&self) -> bool {
         self.is_stopped() || self.is_late() || self.runs >= self.budget.runs.max(1)
     }
 
@@ -267,7 +267,7 @@ impl<'a> Search<'a> {
 
     /// Tries a candidate with its own seeds, then with fresh ones. If it reproduces the failure, it becomes the best
     /// case. A candidate that is not [allowed](Self::is_allowed) does not run.
-    pub(super) fn attempt(&mut self, candidate: &Scenario, tries: u32) -> AttemptResult {
+    pub fn attempt(&mut self, candidate: &Scenario, tries: u32) -> AttemptResult {
         if !self.is_allowed(candidate) {
             return AttemptResult::NotReproduced(0);
         }
@@ -307,7 +307,7 @@ impl<'a> Search<'a> {
     }
 
     /// Whether a run may become the best case.
-    pub(super) fn accepts(&mut self, Finished { scenario, outcome, .. }: &Finished) -> bool {
+    pub fn accepts(&mut self, Finished { scenario, outcome, .. }: &Finished) -> bool {
         let is_longer =
             outcome.ended_at > self.longest && self.longest_faults.is_none_or(|longest| scenario.run_for > longest);
         if !self.reproduces(outcome)
@@ -344,7 +344,7 @@ impl<'a> Search<'a> {
     }
 
     /// Removes as many of these items as possible within the limit of the current pass.
-    pub(super) fn reduce<T: Clone>(&mut self, items: &mut Vec<T>, mut is_enough: impl FnMut(&mut Self, &[T]) -> bool) {
+    pub fn reduce<T: Clone>(&mut self, items: &mut Vec<T>, mut is_enough: impl FnMut(&mut Self, &[T]) -> bool) {
         ddmin(items, |rest| !self.is_at_limit() && is_enough(self, rest));
     }
 
@@ -354,7 +354,7 @@ impl<'a> Search<'a> {
         self.run(&correct).map_or_else(|| !self.is_spent(), |outcome| outcome.violation.is_none())
     }
 
-    pub(super) fn set_best(&mut self, Finished { scenario, outcome, history, .. }: Finished) {
+    pub fn set_best(&mut self, Finished { scenario, outcome, history, .. }: Finished) {
         let Some(failure) = outcome.failure() else { return };
         let hit = outcome.points.into_iter().filter(|(_, counts)| counts.hit > 0);
         let points = hit.map(|(name, _)| Element::Point(name)).collect();
@@ -376,7 +376,7 @@ impl<'a> Search<'a> {
     }
 
     /// Returns whether a run shows the failure that is being shrunk.
-    pub(super) fn reproduces(&self, outcome: &Outcome) -> bool {
+    pub fn reproduces(&self, outcome: &Outcome) -> bool {
         let Some(failure) = outcome.failure() else { return false };
         let best = &self.best.failure;
         match &self.stored {
@@ -386,12 +386,12 @@ impl<'a> Search<'a> {
     }
 
     /// Runs a scenario. Returns `None` if it cannot be run, or if the budget [is spent](Self::is_spent).
-    pub(super) fn run(&mut self, scenario: &Scenario) -> Option<Outcome> {
+    pub fn run(&mut self, scenario: &Scenario) -> Option<Outcome> {
         self.next_of(&mut Trials::new(0..1, |_| scenario.clone().into())).map(|finished| finished.outcome)
     }
 
     /// As [`run`](Self::run), for the next of these trials. Later ones run meanwhile on other threads.
-    pub(super) fn next_of(&mut self, trials: &mut Trials<'_>) -> Option<Finished> {
+    pub fn next_of(&mut self, trials: &mut Trials<'_>) -> Option<Finished> {
         if self.is_spent() {
             return None;
         }
@@ -420,7 +420,7 @@ impl<'a> Search<'a> {
     }
 
     /// Returns the client settings of the best case.
-    pub(super) fn policy(&self) -> ClientPolicy {
+    pub fn policy(&self) -> ClientPolicy {
         policy_of(&self.best.scenario)
     }
 }
@@ -428,7 +428,7 @@ impl<'a> Search<'a> {
 /// The scenario of the trial with this number, after `used` fresh seeds. Number 0 keeps its seeds. The others get fresh
 /// ones for the network and the nodes and, every other time, for the workload; every fourth time, for a shared boot.
 /// The seed of the plan stays, because the placement of clients depends on it.
-pub(super) fn with_fresh_seeds(mut scenario: Scenario, used: u64, number: u32) -> Scenario {
+pub fn with_fresh_seeds(mut scenario: Scenario, used: u64, number: u32) -> Scenario {
     if number == 0 {
         return scenario;
     }
@@ -447,7 +447,7 @@ pub(super) fn with_fresh_seeds(mut scenario: Scenario, used: u64, number: u32) -
 }
 
 /// As [`with_fresh_seeds`], but the boot stays. So do operations that have been picked from those of their seed.
-pub(super) fn with_fresh_seeds_after_boot(scenario: Scenario, used: u64, number: u32) -> Scenario {
+pub fn with_fresh_seeds_after_boot(scenario: Scenario, used: u64, number: u32) -> Scenario {
     let (boot, workload) = (scenario.boot, scenario.faults.seeds.workload);
     let mut scenario = Scenario { boot, ..with_fresh_seeds(scenario, used, number) };
     if !scenario.faults.omit.is_empty() {

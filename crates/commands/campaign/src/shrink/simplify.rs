@@ -33,7 +33,7 @@ impl Search<'_> {
     }
 
     /// Tries the scenario with one entry changed. Returns whether it reproduces the failure.
-    pub(super) fn with_entry(&mut self, id: &str, tries: u32, change: impl FnOnce(&mut FaultEntry)) -> bool {
+    pub fn with_entry(&mut self, id: &str, tries: u32, change: impl FnOnce(&mut FaultEntry)) -> bool {
         let mut candidate = self.best.scenario.clone();
         let Some(entry) = candidate.faults.timeline.iter_mut().find(|entry| entry.id == id) else { return false };
         change(entry);

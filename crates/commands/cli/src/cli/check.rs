@@ -15,7 +15,7 @@ use crate::check::Check;
 use crate::options::model_run::ModelRun;
 use crate::pipeline::campaign::{Campaign, Ended};
 use crate::pipeline::files::Files;
-use crate::pipeline::stages;
+use crate::pipeline::stages::STAGES;
 use crate::report::TextFormat;
 use crate::report::campaign::{ScenarioReport, text};
 use crate::report::terminal::visible;
@@ -38,7 +38,10 @@ impl Check {
     #[track_caller]
     pub fn seeds(&self, count: u64) -> Tally {
         let seeds = self.first()..self.first().saturating_add(count.min(self.job().max_seeds().unwrap_or(u64::MAX)));
-        self.expect_to_pass(|files| stages::run(Campaign::new(self.job(), seeds, files), &Progress::in_lines())).tally
+        self.expect_to_pass(|files| {
+            Ok(STAGES.get().run(&Campaign::new(self.job(), seeds, files), &Progress::in_lines()))
+        })
+        .tally
     }
 
     /// Explores all runs of a small model as `explore` does, and expects that every property holds in all states. If

@@ -40,10 +40,10 @@ pub(crate) struct Args {
     paths: Vec<PathBuf>,
     /// Number of seeds per bug and scenario
     #[arg(long, value_name = "N", default_value_t = 2_000)]
-    seeds: u64,
+    pub seeds: u64,
     /// First seed, or the hash of a commit, so that each commit gets other seeds
     #[arg(long, value_name = "SEED", default_value_t = 0, value_parser = first_seed)]
-    from: u64,
+    pub from: u64,
     /// Inject only this bug
     #[arg(long, value_name = "NAME")]
     bug: Option<String>,
@@ -61,7 +61,7 @@ pub(crate) struct Args {
     matrix: Option<PathBuf>,
     /// Overwrite existing files
     #[arg(long)]
-    force: bool,
+    pub force: bool,
     /// Print the matrix as JSON
     #[arg(long)]
     pub(crate) json: bool,

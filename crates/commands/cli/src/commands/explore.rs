@@ -39,7 +39,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "NAME")]
     bug: Option<String>,
     #[command(flatten)]
-    settings: SetArgs,
+    pub settings: SetArgs,
     /// Use only this search strategy [default: all of them, one after another]
     #[arg(long, value_name = "HOW")]
     search: Option<SearchArg>,
@@ -57,7 +57,7 @@ pub(crate) struct Args {
     jobs: Option<u16>,
     /// Number of the first random walk
     #[arg(long, value_name = "N", default_value_t = 0)]
-    from: u32,
+    pub from: u32,
     /// Turn off the state-space reductions, which skip steps that are equivalent to other steps
     #[arg(long)]
     plain: bool,

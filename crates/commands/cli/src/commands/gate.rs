@@ -14,7 +14,7 @@ use crate::options::model_run::ModelRun;
 use crate::options::scenario_files::{check_is_scenario, files, note_built_in, note_origin, note_roles};
 use crate::pipeline::campaign::{Campaign, Changes, Ended, all_cores, scenario_path};
 use crate::pipeline::files::Files;
-use crate::pipeline::stages;
+use crate::pipeline::stages::STAGES;
 use crate::report::campaign::builder::explored;
 use crate::report::campaign::{ScenarioReport, text};
 use crate::report::terminal::{count, plural};
@@ -25,9 +25,9 @@ use crate::terminal::exit::Exit;
 use crate::terminal::interrupt;
 use crate::terminal::progress::Progress;
 use seedstorm_campaign::campaign::{CampaignVerdict, Frequencies, Job, Results, ScenarioResults, UnusableFile};
+use seedstorm_campaign::formats::PROJECTS;
 use seedstorm_campaign::runner::Runner;
 use seedstorm_campaign::shipped;
-use seedstorm_compose as compose;
 use seedstorm_explore as explore;
 
 use seedstorm_base::rng::Seed;
@@ -116,7 +116,7 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     results.all_skipped =
         jobs.is_empty() && !args.paths.is_empty() && results.unusable.is_empty() && models_elsewhere.is_empty();
     if args.options.open {
-        open_first_report(&results, console);
+        open_first_report(&[], &results, console);
     }
     args.options.outputs.report(results, console)
 }
@@ -261,7 +261,7 @@ impl Args {
     /// Loads a scenario.
     fn job<'e>(&self, file: &Path, runners: &[&'e dyn Runner], console: &Console) -> Result<Loaded<'e>, CliError> {
         let is_named =
-            self.paths.iter().any(|path| path == file || compose::file_in(path).is_some_and(|it| it == file));
+            self.paths.iter().any(|path| path == file || PROJECTS.get().file_in(path).is_some_and(|it| it == file));
         let mut document = shipped::load_only(self.hunt(file, console), &self.options.only.services)?;
         if is_sweep(&document) && !is_named && document.value().get("cells").is_none() {
             return Ok(Loaded::Sweep);
@@ -400,7 +400,7 @@ impl Gate<'_> {
             };
             ModelRun { options, bug: args.bug.as_deref(), files: self.files }.run(job, progress, &note)
         } else {
-            stages::run(args.campaign((job, self.jobs), time, self.files), progress)
+            Ok(STAGES.get().run(&args.campaign((job, self.jobs), time, self.files), progress))
         };
         // Its results are kept, and the other scenarios still run.
         let unusable = |CliError { message: error, .. }| UnusableFile { file: scenario_path(job), error };

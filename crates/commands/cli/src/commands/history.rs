@@ -36,7 +36,7 @@ use seedstorm_kernel::scenario::unreadable_error;
 pub(crate) struct Args {
     /// History file; "-" reads standard input
     #[arg(value_name = "FILE")]
-    file: PathBuf,
+    pub file: PathBuf,
     /// Format of the history [default: detected from its first bytes]
     #[arg(long, value_name = "FORMAT")]
     format: Option<FormatArg>,
@@ -90,7 +90,7 @@ pub(crate) struct Args {
     no_explanation: bool,
     /// Overwrite an existing file
     #[arg(long)]
-    force: bool,
+    pub force: bool,
     /// Print one JSON document instead of text
     #[arg(long)]
     pub(crate) json: bool,

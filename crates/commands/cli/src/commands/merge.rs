@@ -3,7 +3,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::options::accept_args::AcceptArgs;
+use crate::options::added::{Addable, Added, OptionSet};
 use crate::options::bug_hunts;
 use crate::options::ci_output::CiOutput;
 use crate::options::set_args::SetArgs;
@@ -16,8 +16,12 @@ use crate::sweep::journal::Journal;
 use crate::terminal::console::Console;
 use crate::terminal::error::CliError;
 use crate::terminal::exit::Exit;
-use seedstorm_campaign::campaign::{Finding, Frequencies, Job, Results};
+use seedstorm_campaign::campaign::ScenarioResults;
+use seedstorm_campaign::campaign::{Frequencies, Job, Results};
 use seedstorm_campaign::runner::Runner;
+use seedstorm_campaign::slot::Slot;
+use seedstorm_kernel::scenario::Document;
+use seedstorm_kernel::scenario::ScenarioError;
 
 /// Combine the results of all shards of `test`, a gate or a sweep
 ///
@@ -33,9 +37,28 @@ pub(crate) struct Args {
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
     #[command(flatten)]
-    accept: AcceptArgs,
+    added: Added<dyn MergeOptions>,
     #[command(flatten)]
     pub(crate) outputs: CiOutput,
+}
+
+/// The options for the results of programs, which they also complete.
+pub trait MergeOptions {
+    /// Checks that they fit these results.
+    fn check(&self, results: &Results) -> Result<(), CliError>;
+
+    /// Completes the merged results of a suite.
+    fn complete_suite(&self, results: &mut ScenarioResults, console: &Console) -> Result<(), CliError>;
+
+    /// The scenario, if the results contain it.
+    fn scenario(&self, results: &ScenarioResults) -> Option<Result<Document, Vec<ScenarioError>>>;
+}
+
+impl Addable for dyn MergeOptions {
+    fn slot() -> &'static Slot<Option<OptionSet<Self>>> {
+        static SLOT: Slot<Option<OptionSet<dyn MergeOptions>>> = Slot::new(&None);
+        &SLOT
+    }
 }
 
 pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
@@ -58,24 +81,19 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         }
     }
     let mut results = all.ok_or_else(|| CliError::input("there is nothing to merge"))?;
-    if args.accept.is_given() && results.scenarios.iter().all(|scenario| scenario.tally.suite.is_none()) {
-        return Err(CliError::input("--accept-all and --accept-file are only for the results of `test`"));
-    }
+    let added = args.added.0.as_deref();
+    added.map(|added| added.check(&results)).transpose()?;
     for scenario in results.scenarios.iter_mut().filter(|scenario| scenario.explored.is_none()) {
-        if scenario.tally.suite.is_some() {
-            scenario.add_accepted(args.accept.read(&scenario.file)?);
-            scenario.apply_accepted(true);
-            args.accept.write(scenario, console)?;
-            scenario.find_gaps_of_shards();
-            Finding::sort_by_disturbance(&mut scenario.tally.findings);
+        if let Some(added) = added.filter(|_| scenario.tally.suite.is_some()) {
+            added.complete_suite(scenario, console)?;
             continue;
         }
         // The name comes from a file, and may be that of a device without an end.
         if Path::new(&scenario.file).metadata().is_ok_and(|about| !about.is_file()) {
             return Err(CliError::input(format!("{}: this is not a regular file", scenario.file)));
         }
-        let mut document = match scenario.store.as_ref().and_then(|store| store.scenario.as_deref()) {
-            Some(text) => seedstorm_campaign::formats::load_text(text)?,
+        let mut document = match added.and_then(|added| added.scenario(scenario)) {
+            Some(document) => document?,
             None => seedstorm_campaign::shipped::load_only(Path::new(&scenario.file), &scenario.only)?,
         };
         scenario.bug.iter().for_each(|bug| document.inject_bug(bug));

@@ -3,20 +3,20 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use crate::options::added::{Added, Visit};
 use crate::options::nearby::NearbyArgs;
-use crate::options::reproducer_input::{load_to_run, refuse_unknown};
+use crate::options::reproducer_input::{REPRODUCERS, load_to_run, refuse_unknown};
 use crate::options::run_output::RunOutput;
 use crate::options::scenario_args::ScenarioArgs;
 use crate::options::single_run::Options;
 use crate::options::state_args::StateArgs;
-use crate::options::visit::VisitArgs;
 use crate::pipeline::recording::Recording;
 use crate::pipeline::reproducer_file::create_reproducer;
 use crate::pipeline::run_request::RunRequest;
 use crate::report::TextFormat;
 use crate::report::files::save_without_overwriting;
-use crate::report::run::changes::Changes;
 use crate::report::run::json::RunDocument;
+use crate::report::run::replay_diff::Changes;
 use crate::report::run::replay_diff::{self, ReplayDiff, has_same_verdict};
 use crate::report::run::setup::RunSetup;
 use crate::report::run::verdict::{self, RunVerdict, run_verdict};
@@ -48,7 +48,7 @@ use seedstorm_model::process::anchor::Anchor;
 pub(crate) struct Args {
     /// Reproducer file written by a failing run. With --seed: a scenario file, or a built-in scenario such as raft
     #[arg(value_name = "REPRODUCER")]
-    file: PathBuf,
+    pub file: PathBuf,
     /// Replay this seed of a scenario
     #[arg(long, value_name = "SEED")]
     seed: Option<Seed>,
@@ -65,7 +65,7 @@ pub(crate) struct Args {
     #[command(flatten)]
     pub(crate) output: RunOutput,
     #[command(flatten)]
-    visit: VisitArgs,
+    visit: Added<dyn Visit>,
 }
 
 pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
@@ -78,7 +78,7 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         refuse_unknown(&args.file, runners)?;
     }
     let (mut reproducer, runner, mut notes) = load_to_run(&args.file, runners, console)?;
-    let changes = Changes::since(&reproducer, runner);
+    let changes = REPRODUCERS.get().changes(&reproducer, runner);
     if !changes.likely.is_empty()
         && let Some(note) = crate::options::stored_call::renew(
             runner,
@@ -91,12 +91,12 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         notes.push(note);
     }
     let request = RunRequest { runner, scenario: &reproducer.scenario, plan: &reproducer.plan };
-    if args.visit.is_requested() {
+    if let Some(visit) = args.visit.requested() {
         if !changes.likely.is_empty() {
             console.print_note(&format!("this run may differ from the recorded one: {}", changes.likely.join("; ")));
         }
         let violation = || Ok(reproducer.verdict.as_ref().map(|failure| failure.at));
-        return args.visit.execute(request, (&violation, reproducer.digest), &args.output, console);
+        return visit.execute(request, (&violation, reproducer.digest), &args.output, console);
     }
     let nodes = args.state.nodes(&request)?;
     let _pending = pending_files::hold(runner);
@@ -107,7 +107,7 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         tracer: traces.tracer(),
         traffic: true,
         history: args.output.wants_history(),
-        inspection: captures.inspection(),
+        inspection: captures.as_ref().map(|it| it.inspection()).unwrap_or_default(),
         ..RunOptions::default()
     };
     let run_result =
@@ -117,7 +117,7 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
             }
             error
         })?;
-    captures.finish(console)?;
+    captures.map(|it| it.finish(console)).transpose()?;
     args.state.note_early_end(&run_result.outcome, console);
     compare(args, request, (&reproducer, &changes), (&run_result, notes), console)
 }

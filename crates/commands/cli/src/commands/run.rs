@@ -2,10 +2,10 @@
 
 use std::path::PathBuf;
 
+use crate::options::added::{Added, Visit};
 use crate::options::scenario_args::ScenarioArgs;
 use crate::options::single_run::Options;
 use crate::options::state_args::StateArgs;
-use crate::options::visit::VisitArgs;
 use crate::terminal::console::Console;
 use crate::terminal::error::CliError;
 use crate::terminal::exit::Exit;
@@ -29,7 +29,7 @@ pub(crate) struct Args {
     #[command(flatten)]
     state: StateArgs,
     #[command(flatten)]
-    visit: VisitArgs,
+    visit: Added<dyn Visit>,
 }
 
 pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {

@@ -6,6 +6,8 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use seedstorm_campaign::campaign::answer::{Answer, failure_title};
+use seedstorm_campaign::formats::PROJECTS;
+use seedstorm_campaign::shrink::added_passes::PASSES;
 use serde::Serialize;
 
 use crate::options::reproducer_input::load_to_run;
@@ -32,7 +34,6 @@ use seedstorm_base::atomic_file::{parent_directory, temporary_file_in};
 use seedstorm_base::rng::Seed;
 use seedstorm_base::time::Span;
 use seedstorm_campaign::chances::Chance;
-use seedstorm_campaign::formats;
 use seedstorm_campaign::runner::{RunOptions, RunResult, Runner, prepare, runner_for};
 use seedstorm_campaign::shrink::{self, ShrinkBudget, ShrinkError, ShrinkListener, ShrunkScenario};
 use seedstorm_kernel::scenario::{FORMAT, Reproducer};
@@ -48,7 +49,7 @@ use seedstorm_kernel::sim::{Failure, FailureKind};
 pub(crate) struct Args {
     /// Reproducer file written by a failing run. With --seed: a scenario file, or a built-in scenario such as raft
     #[arg(value_name = "REPRODUCER")]
-    file: PathBuf,
+    pub file: PathBuf,
     /// Run this seed of a scenario, write its reproducer to the directory "failures", and shrink that
     #[arg(long, value_name = "SEED")]
     seed: Option<Seed>,
@@ -78,7 +79,7 @@ pub(crate) struct Args {
     verbose: bool,
     /// Overwrite an existing file
     #[arg(long)]
-    force: bool,
+    pub force: bool,
     /// Print one JSON document instead of text
     #[arg(long)]
     pub(crate) json: bool,
@@ -142,7 +143,7 @@ fn shrink_file(
         // The program ends soon after a signal, and loading a Compose project may take longer than that.
         save(&out, &shrink::text(&shrunk.scenario))?;
     }
-    let written = shrink::scenario_file(runner, &shrunk, &out, stop);
+    let written = PASSES.get().file(runner, &shrunk, &out, stop);
     save(&out, &written.text)?;
     if let Some(note) = written.note {
         console.print_note(&note);
@@ -314,7 +315,7 @@ fn verify_output(
 ) -> Result<(), CliError> {
     let timer = StopTimer::new(deadline.map(|deadline| deadline.saturating_duration_since(Instant::now())));
     let _spinner = Spinner::start("verifying the shrunk scenario");
-    let document = formats::load_written(&pending_files::place(out))?;
+    let document = PROJECTS.get().load_written(&pending_files::place(out))?;
     runner_for(&[runner], &document)?;
     let (scenario, plan) = prepare(runner, &document, Seed(0))?;
     let options = RunOptions { stop: Some(timer.flag()), ..RunOptions::default() };

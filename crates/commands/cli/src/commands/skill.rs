@@ -26,7 +26,7 @@ pub(crate) struct Args {
 
     /// Replace an installed skill that has been edited, or that comes from another version
     #[arg(long, requires = "install")]
-    force: bool,
+    pub force: bool,
 }
 
 pub(crate) fn execute(args: &Args, console: &mut Console) -> Result<Exit, CliError> {

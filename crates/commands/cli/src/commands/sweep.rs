@@ -9,9 +9,9 @@ use std::sync::atomic::Ordering;
 use std::thread;
 use std::time::Instant;
 
+use crate::options::added::{Addable, Added, OptionSet};
 use crate::options::set_args::SetArgs;
 use crate::options::shard;
-use crate::options::suite_args::SuiteArgs;
 use crate::options::sweep_files::{self, SweepFiles};
 use crate::report::chart::ChartError;
 use crate::report::sweep::page::RenderedChart;
@@ -36,6 +36,7 @@ use seedstorm_base::suggest::unknown_name;
 use seedstorm_base::time::Span;
 use seedstorm_campaign::campaign::{Job, Shard};
 use seedstorm_campaign::runner::Runner;
+use seedstorm_campaign::slot::Slot;
 
 /// Run a parameter sweep: measure a grid of settings with many seeds, and plot the results
 ///
@@ -49,11 +50,11 @@ use seedstorm_campaign::runner::Runner;
 /// For an application, the load is its test service or the command after `--`, and the metrics come from its traffic.
 /// Without --vary, the sweep varies the latency and the length of an outage of each dependency.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Args {
+pub struct Args {
     /// Protocol such as raft, scenario, Compose file or sweep file, or a built-in one such as sweeps/protocols (see
     /// `list sweeps`) [default: the application in the working directory, as for `test`]
     #[arg(value_name = "FILE")]
-    file: Option<PathBuf>,
+    pub file: Option<PathBuf>,
     /// Further protocols to compare with the first one
     #[arg(value_name = "PROTOCOL")]
     others: Vec<PathBuf>,
@@ -66,13 +67,13 @@ pub(crate) struct Args {
     #[arg(long, value_name = "NAME=VALUES", value_parser = Axis::parse)]
     vary: Vec<Axis>,
     #[command(flatten)]
-    settings: SetArgs,
+    pub settings: SetArgs,
     /// Number of seeds per cell [default: the number in the sweep file, or 200, or 10 for an application]
     #[arg(long, value_name = "N")]
-    seeds: Option<u64>,
+    pub seeds: Option<u64>,
     /// First seed, or the hash of a commit
     #[arg(long, value_name = "SEED", default_value_t = 0, value_parser = first_seed)]
-    from: u64,
+    pub from: u64,
     /// Stop running a cell once the confidence interval of this metric is narrow enough, such as availability=1%,
     /// latency.p99=5% or failover_time.p50=10ms; checked after 50, 100, 200, 400, … seeds
     #[arg(long, alias = "until", value_name = "METRIC=WIDTH")]
@@ -85,7 +86,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "NAME")]
     bug: Option<String>,
     #[command(flatten)]
-    suite: SuiteArgs,
+    application: Added<dyn ApplicationOptions>,
     /// Directory for the results [default: reports/NAME, where NAME is the name of the input file, or "sweep"; with
     /// faults or times such as crashes, the varied names follow, as in reports/raft-crashes]
     #[arg(long, value_name = "DIR")]
@@ -105,7 +106,7 @@ pub(crate) struct Args {
     /// Compare with the cells.json of an earlier sweep, and exit with 7 if a metric is worse by more than statistical
     /// noise
     #[arg(long, value_name = "FILE")]
-    baseline: Option<PathBuf>,
+    pub baseline: Option<PathBuf>,
     /// Accept metrics that are worse than the baseline by up to this much, such as 1%, or latency.p99=5% for one
     /// metric; can be repeated
     #[arg(long, value_name = "WIDTH", requires = "baseline")]
@@ -115,10 +116,32 @@ pub(crate) struct Args {
     yes: bool,
     /// Overwrite the results of another sweep
     #[arg(long)]
-    force: bool,
+    pub force: bool,
     /// Print the results as one JSON document
     #[arg(long)]
     pub(crate) json: bool,
+}
+
+/// The options that say which application a sweep runs.
+pub trait ApplicationOptions {
+    /// Whether there is neither a command nor a file that could have one.
+    fn names_nothing(&self) -> bool;
+
+    /// Loads any sweep, and completes that of an application.
+    fn design(&self, args: &Args, runners: &[&dyn Runner], console: &Console) -> Result<Design, CliError>;
+
+    /// Checks the cells of an application before the sweep begins.
+    fn check_cells(&self, args: &Args, header: &Header, cells: usize, runners: &[&dyn Runner]) -> Result<(), CliError>;
+
+    /// The text that repeats these options at the end of a command.
+    fn suffix(&self, design: &Design) -> String;
+}
+
+impl Addable for dyn ApplicationOptions {
+    fn slot() -> &'static Slot<Option<OptionSet<Self>>> {
+        static SLOT: Slot<Option<OptionSet<dyn ApplicationOptions>>> = Slot::new(&None);
+        &SLOT
+    }
 }
 
 /// A grid with more cells than this needs `--yes`, because it takes long and is often a mistake.
@@ -133,7 +156,7 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     let before = args.baseline.as_deref().map(|file| load_baseline(file, &header)).transpose()?;
     let folder = args.folder(&header.design);
     let files = SweepFiles { folder: &folder, runners };
-    args.check_conditions(&header, cells, runners)?;
+    args.application.0.as_ref().map(|it| it.check_cells(args, &header, cells, runners)).transpose()?;
     args.check_names(&header, runners, before.as_ref(), &tolerance)?;
     note_given_up(&header.design, cells, runners, console);
     let may_resume = !args.force && header.design.application.is_none();
@@ -412,17 +435,17 @@ impl Args {
     }
 
     /// The cells of this shard, out of this many.
-    fn own_cells(&self, cells: usize) -> Vec<usize> {
+    pub fn own_cells(&self, cells: usize) -> Vec<usize> {
         (0..cells).filter(|&cell| self.shard.is_none_or(|shard| cell as u64 % shard.of == shard.number - 1)).collect()
     }
 
-    fn is_finished(&self, header: &Header) -> bool {
+    pub fn is_finished(&self, header: &Header) -> bool {
         let saved = Results::load(&self.folder(&header.design).join(CELLS));
         !self.force && saved.is_ok_and(|saved| saved.covers(header).is_ok())
     }
 
     /// Users try one fault after another, so each such sweep gets a directory of its own.
-    fn folder(&self, design: &Design) -> PathBuf {
+    pub fn folder(&self, design: &Design) -> PathBuf {
         let files = self.first_file();
         let stems = files.iter().chain(&self.others).filter_map(|file| file.file_stem());
         let mut words: Vec<String> = stems.map(|stem| stem.to_string_lossy().into_owned()).collect();

@@ -91,7 +91,7 @@ pub(crate) fn notes(scenarios: &[ScenarioResults], runners: &[&dyn Runner]) -> V
 }
 
 /// Checks that the protocol or the scenario has this bug.
-pub(crate) fn check_bug(bug: &str, runner: &dyn Runner, document: &Document) -> Result<(), CliError> {
+pub fn check_bug(bug: &str, runner: &dyn Runner, document: &Document) -> Result<(), CliError> {
     let params = document.value().get("params").and_then(serde_json::Value::as_object);
     let known = runner.bugs().iter().map(|bug| bug.name).chain(params.into_iter().flat_map(own_bugs));
     let known: Vec<&str> = known.collect();

@@ -13,13 +13,13 @@ use crate::terminal::error::CliError;
 use crate::terminal::exit::Exit;
 use seedstorm_base::atomic_file::parent_directory;
 use seedstorm_base::atomic_file::write_atomically;
-use seedstorm_campaign::campaign::Results;
+use seedstorm_campaign::campaign::{Artifacts, Results};
 
 #[derive(Debug, Default, clap::Args)]
-pub(crate) struct CiOutput {
+pub struct CiOutput {
     /// Write the results to this JSON file, which `merge` can read
     #[arg(long, value_name = "FILE")]
-    pub(crate) results: Option<PathBuf>,
+    pub results: Option<PathBuf>,
     /// Write a JUnit XML report to this file
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
@@ -29,13 +29,13 @@ pub(crate) struct CiOutput {
     pub(crate) report: Option<PathBuf>,
     /// After a failure of programs or services, also print all its details and the tables of faults and checks
     #[arg(long, short)]
-    pub(crate) verbose: bool,
+    pub verbose: bool,
     /// Overwrite existing files
     #[arg(long)]
     pub(crate) force: bool,
     /// Print the results as one JSON document instead of text
     #[arg(long)]
-    pub(crate) json: bool,
+    pub json: bool,
 }
 
 impl CiOutput {
@@ -46,7 +46,7 @@ impl CiOutput {
     }
 
     /// Checks before the first run that the files can be written.
-    pub(crate) fn check(&self) -> Result<(), CliError> {
+    pub fn check(&self) -> Result<(), CliError> {
         for (option, path) in self.files() {
             if let Some((first, _)) =
                 self.files().find(|(_, other)| *other == path).filter(|(first, _)| *first != option)
@@ -75,7 +75,7 @@ impl CiOutput {
     }
 
     /// Prints the results of a campaign, and writes the requested files. Returns the exit code.
-    pub(crate) fn report(&self, mut results: Results, console: &mut Console) -> Result<Exit, CliError> {
+    pub fn report(&self, mut results: Results, console: &mut Console) -> Result<Exit, CliError> {
         let exit = if results.interrupted { Exit::Interrupted } else { Exit::from(results.verdict()) };
         results.exit_code = exit.code();
         let report = Report::of(&results);
@@ -118,12 +118,10 @@ impl CiOutput {
     }
 }
 
-/// Opens the HTML report of the first finding in a browser.
-pub(crate) fn open_first_report(results: &Results, console: &Console) {
-    let mut kept = results.scenarios.iter().flat_map(|scenario| {
-        let of_seeds = scenario.tally.findings.iter().filter_map(|finding| finding.kept.as_ref());
-        scenario.call_reports.iter().chain(of_seeds)
-    });
+/// Opens the HTML report of the first finding in a browser. Those with these files come before those of the seeds.
+pub fn open_first_report(first: &[Artifacts], results: &Results, console: &Console) {
+    let findings = results.scenarios.iter().flat_map(|scenario| &scenario.tally.findings);
+    let mut kept = first.iter().chain(findings.filter_map(|finding| finding.kept.as_ref()));
     match kept.find_map(|kept| kept.report.as_ref()) {
         Some(page) => browser::open(Path::new(page), console),
         None => console.print_note("--open: no finding has an HTML report; `run --open` shows the report of any run"),

@@ -26,7 +26,7 @@ use seedstorm_kernel::panics::catch_panic;
 use seedstorm_kernel::scenario::Reproducer;
 
 /// Runs all cases in a directory, and prints the status of each.
-pub(crate) fn run(
+pub fn run(
     folder: &Path,
     (jobs, failures): (Option<NonZeroUsize>, &Files),
     runners: &[&dyn Runner],

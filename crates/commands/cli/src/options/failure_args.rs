@@ -9,7 +9,7 @@ use crate::terminal::error::CliError;
 use crate::terminal::units::wall_time;
 
 #[derive(Debug, clap::Args)]
-pub(crate) struct FailureArgs {
+pub struct FailureArgs {
     /// Directory for reproducers, reports and shrunk scenarios; it is created only if there is something to save
     #[arg(long, value_name = "DIR", default_value = FAILURES)]
     out: PathBuf,
@@ -27,7 +27,7 @@ pub(crate) struct FailureArgs {
 
 impl FailureArgs {
     /// Checks before the first run that the directory can be used.
-    pub(crate) fn open(&self) -> Result<Files, CliError> {
+    pub fn open(&self) -> Result<Files, CliError> {
         let shrink_time = if self.no_shrink { Some(Duration::ZERO) } else { self.shrink_time };
         Files::new(self.out.clone(), !self.no_reports, shrink_time).checked()
     }

@@ -5,7 +5,6 @@ use std::ops::Range;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use seedstorm_campaign::campaign::store_test::StoreTest;
 use seedstorm_campaign::campaign::{CampaignOptions, Job, RecheckSample, Shard};
 
 use super::ci_output::CiOutput;
@@ -14,29 +13,27 @@ use super::fault_level::FaultLevelArgs;
 use super::only::OnlyArgs;
 use super::set_args::SetArgs;
 use super::shard;
-use crate::pipeline::budget::{GRACE, TimeLimit};
-use crate::pipeline::campaign::{COMPOSE_TIME, Campaign, Changes, RECHECK_EVERY, UNLIMITED, all_cores};
+use crate::pipeline::budget::TimeLimit;
+use crate::pipeline::campaign::{Campaign, Changes, RECHECK_EVERY, UNLIMITED, all_cores};
 use crate::pipeline::files::Files;
+use crate::pipeline::stages::STAGES;
 use crate::terminal::error::CliError;
 use crate::terminal::units::{first_seed, wall_time};
 
 pub(crate) const DEFAULT_SEEDS: u64 = 1_000;
 
-/// How long the test of a replicated store runs if no option limits it. All of its work ends within two minutes.
-pub(crate) const CLUSTER_TIME: Duration = Duration::from_secs(117).saturating_sub(GRACE);
-
 #[derive(Debug, clap::Args)]
-pub(crate) struct GateOptions {
+pub struct GateOptions {
     /// Number of seeds per scenario [default: 1000, or as many as --for allows; a Compose file runs for 5min,
     /// and a cluster for 2min]
     #[arg(long, value_name = "N")]
-    pub(crate) seeds: Option<u64>,
+    pub seeds: Option<u64>,
     /// First seed, or the hash of a commit, so that each commit gets other seeds
     #[arg(long, value_name = "SEED", default_value_t = 0, value_parser = first_seed)]
     pub(crate) from: u64,
     /// Stop after this much real time, such as 5min, and report how many seeds were run. At least one run finishes
     #[arg(long = "for", value_name = "TIME", value_parser = wall_time, conflicts_with = "shard")]
-    pub(crate) time: Option<Duration>,
+    pub time: Option<Duration>,
     /// Turn off the guided search. By default, a gate of unmodified binaries or tokio services that has only a time
     /// limit spends half of the time on branches of earlier runs. That of a cluster never does
     #[arg(long)]
@@ -49,43 +46,43 @@ pub(crate) struct GateOptions {
     max_failures: Option<u64>,
     /// Number of parallel runs [default: number of cores]
     #[arg(long, value_name = "N")]
-    pub(crate) jobs: Option<NonZeroUsize>,
+    pub jobs: Option<NonZeroUsize>,
     /// Run only shard I of N, such as 2/4; `merge` combines the results of all shards
     ///
     /// `auto` reads both numbers from the environment variables of Slurm, Kubernetes, AWS Batch, GitLab or Buildkite.
     /// `auto/4` reads only the shard number from them.
     #[arg(long, value_name = "I/N", value_parser = shard::parse)]
-    pub(crate) shard: Option<Shard>,
+    pub shard: Option<Shard>,
     /// Check determinism by repeating one in N runs in another process; 0 turns the check off. Except with unmodified
     /// binaries, runs are also repeated in this process
     #[arg(long, alias = "twice", value_name = "N", default_value_t = RECHECK_EVERY)]
     recheck_every: u64,
     #[command(flatten)]
-    pub(crate) settings: SetArgs,
+    pub settings: SetArgs,
     #[command(flatten)]
-    pub(crate) only: OnlyArgs,
+    pub only: OnlyArgs,
     #[command(flatten)]
-    pub(crate) faults: FaultLevelArgs,
+    pub faults: FaultLevelArgs,
     /// Directory of regression tests: saved reproducers and shrunk scenarios. They run first, and the report shows
     /// which of them still fail
     #[arg(long, value_name = "DIR")]
-    pub(crate) corpus: Option<PathBuf>,
+    pub corpus: Option<PathBuf>,
     /// Open the HTML report of the first finding in a browser
     #[arg(long, conflicts_with = "no_reports")]
-    pub(crate) open: bool,
+    pub open: bool,
     #[command(flatten)]
-    pub(crate) failure_args: FailureArgs,
+    pub failure_args: FailureArgs,
     #[command(flatten)]
-    pub(crate) outputs: CiOutput,
+    pub outputs: CiOutput,
 }
 
-fn is_cluster(job: &Job<'_>) -> bool {
-    StoreTest::of(job.document.value()).is_some()
+fn is_test(job: &Job<'_>) -> bool {
+    STAGES.get().default_time(job).is_some_and(|default| default.is_test)
 }
 
 impl GateOptions {
     /// Rejects invalid and contradictory options before anything runs.
-    pub(crate) fn check(&self) -> Result<(), CliError> {
+    pub fn check(&self) -> Result<(), CliError> {
         // A time limit ends the seeds long before they run out.
         let count = if self.seeds.is_none() && self.time.is_some() { 1 } else { self.count() };
         shard::check_seeds(self.from, count, self.shard)?;
@@ -107,15 +104,14 @@ impl GateOptions {
     }
 
     /// The time for which this scenario runs because no option limits it.
-    pub(crate) fn own_time(&self, job: &Job<'_>) -> Option<Duration> {
-        let is_compose = job.document.origin().is_some_and(|origin| origin.is_compose);
-        let time = if is_cluster(job) { Some(CLUSTER_TIME) } else { is_compose.then_some(COMPOSE_TIME) };
+    pub fn own_time(&self, job: &Job<'_>) -> Option<Duration> {
+        let time = STAGES.get().default_time(job).map(|default| default.time);
         time.filter(|_| self.seeds.is_none() && self.time.is_none())
     }
 
-    pub(crate) fn note_on_time(&self, job: &Job<'_>) -> Option<String> {
+    pub fn note_on_time(&self, job: &Job<'_>) -> Option<String> {
         let minutes = self.own_time(job)?.as_secs().div_ceil(60);
-        let test = if is_cluster(job) { "test" } else { "gate" };
+        let test = if is_test(job) { "test" } else { "gate" };
         Some(format!("the {test} runs for {minutes}min; change that with --seeds or --for"))
     }
 
@@ -126,7 +122,7 @@ impl GateOptions {
     }
 
     /// The seeds of this scenario that this shard runs.
-    pub(crate) fn seeds_of(&self, job: &Job<'_>) -> Range<u64> {
+    pub fn seeds_of(&self, job: &Job<'_>) -> Range<u64> {
         if job.is_model() {
             return 0..0;
         }
@@ -135,13 +131,13 @@ impl GateOptions {
     }
 
     /// The requested seeds, or `None` if only `--for` limits their number.
-    pub(crate) fn requested_seeds(&self, job: &Job<'_>) -> Option<Range<u64>> {
+    pub fn requested_seeds(&self, job: &Job<'_>) -> Option<Range<u64>> {
         (self.seeds.is_some() || self.time.or(self.own_time(job)).is_none()).then(|| self.all_seeds_of(job))
     }
 
     /// The campaign of a scenario, which gets this much time.
-    pub(crate) fn campaign<'a>(&self, job: &Job<'a>, time: Option<Duration>, files: &'a Files) -> Campaign<'a> {
-        let is_strict = self.time.is_some() && job.is_expensive() || is_cluster(job);
+    pub fn campaign<'a>(&self, job: &Job<'a>, time: Option<Duration>, files: &'a Files) -> Campaign<'a> {
+        let is_strict = self.time.is_some() && job.is_expensive() || is_test(job);
         Campaign {
             options: CampaignOptions {
                 seeds: self.seeds_of(job),
@@ -155,13 +151,13 @@ impl GateOptions {
             shard: self.shard,
             changes: Changes { set: self.settings.texts(), only: self.only.services.clone(), ..Changes::default() },
             // The branches of a run with clients begin at its start, so further seeds find more.
-            is_guided: time.is_some() && self.seeds.is_none() && !self.no_guided_search && !is_cluster(job),
+            is_guided: time.is_some() && self.seeds.is_none() && !self.no_guided_search && !is_test(job),
             limit: match time {
                 Some(time) if is_strict => TimeLimit::Strict(Instant::now() + time),
                 Some(time) => TimeLimit::ForSeeds(Instant::now() + time),
                 None => TimeLimit::None,
             },
-            keeps_time_to_shrink: is_cluster(job) && self.time.is_none() && files.shrinks(),
+            keeps_time_to_shrink: is_test(job) && self.time.is_none() && files.shrinks(),
             ..Campaign::new(job, 0..0, files)
         }
     }

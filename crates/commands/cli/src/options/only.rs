@@ -3,15 +3,15 @@
 use crate::terminal::shell::quote;
 
 #[derive(Debug, clap::Args)]
-pub(crate) struct OnlyArgs {
+pub struct OnlyArgs {
     /// Run only these services of a Compose file, such as db,cache, and the services that they depend on
     #[arg(long = "only", value_name = "SERVICES", value_delimiter = ',')]
-    pub(crate) services: Vec<String>,
+    pub services: Vec<String>,
 }
 
 impl OnlyArgs {
     /// The text that repeats this option at the end of a printed command.
-    pub(crate) fn suffix(&self) -> String {
+    pub fn suffix(&self) -> String {
         if self.services.is_empty() { String::new() } else { format!(" --only {}", quote(&self.services.join(","))) }
     }
 }

@@ -16,12 +16,12 @@ use seedstorm_kernel::scenario::Reproducer;
 use seedstorm_kernel::sim::Outcome;
 
 #[derive(Debug, Default, clap::Args)]
-pub(crate) struct ReproducerArgs {
+pub struct ReproducerArgs {
     /// Write the reproducer of a failing run to this file, or into this existing directory
     ///
     /// Default: failures/PROTOCOL-PROPERTY-SEED.reproducer.json, with a number appended if that file exists.
     #[arg(long, value_name = "PATH")]
-    pub(crate) out: Option<PathBuf>,
+    pub out: Option<PathBuf>,
     /// Write a reproducer even if the run passes
     #[arg(long)]
     keep: bool,

@@ -2,10 +2,9 @@
 
 use std::path::Path;
 
-use seedstorm_application::stored::{self, find_project};
 use seedstorm_base::json;
-use seedstorm_campaign::formats;
 use seedstorm_campaign::runner::{Runner, runner_for};
+use seedstorm_campaign::slot::{General, Slot};
 use seedstorm_kernel::scenario::{
     Document, FORMAT, LoadedReproducer, Reproducer, Scenario, ScenarioError, open_settings,
 };
@@ -14,16 +13,52 @@ use serde_json::Value;
 
 use super::checker;
 use crate::pipeline::reproducer_file::INSTALLED;
-use crate::report::run::changes::changed_secrets;
+use crate::report::run::replay_diff::Changes;
 use crate::terminal::console::Console;
 use crate::terminal::error::{CliError, ErrorLocation};
+
+/// Which container images the run of a reproducer has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Images {
+    /// Those with which it was recorded.
+    Recorded,
+    /// Those that its names stand for today, in which the bug may be fixed.
+    Current,
+}
+
+/// Connects a reproducer with what it needs of this machine. The paths of errors begin inside its scenario.
+pub trait Reproducers: Sync {
+    /// Finds the project and the images of a reproducer that was read from this file.
+    fn open(&self, _reproducer: &mut Reproducer, _file: &Path, _images: Images) -> Result<(), ScenarioError> {
+        Ok(())
+    }
+
+    /// Gets what a run of its scenario needs, such as compiled tests and secrets.
+    fn restore(&self, _scenario: &mut Scenario, _note: &mut dyn FnMut(String)) -> Result<(), Vec<ScenarioError>> {
+        Ok(())
+    }
+
+    /// Names the secrets that have other values than when the scenario was stored.
+    fn changed_secrets(&self, _scenario: &Scenario) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// What has changed since it was written.
+    fn changes(&self, _reproducer: &Reproducer, _runner: &dyn Runner) -> Changes {
+        Changes::default()
+    }
+}
+
+impl Reproducers for General {}
+
+pub static REPRODUCERS: Slot<dyn Reproducers> = Slot::new(&General);
 
 /// In a file of this version, what is unknown is a mistake: a misspelt edit would have no effect.
 pub(crate) fn refuse_unknown(file: &Path, runners: &[&dyn Runner]) -> Result<(), CliError> {
     let checked = Reproducer::load_exactly(file).map_err(CliError::from).and_then(
         |LoadedReproducer { mut reproducer, .. }| {
             // Its images may be beside it. If the project is missing, the next step says so.
-            let _ = find_project(&mut reproducer.scenario.params, file);
+            let _ = REPRODUCERS.get().open(&mut reproducer, file, Images::Recorded);
             if reproducer.is_of_this_version() {
                 check_reproducer(runners, &reproducer, file).map(drop)
             } else {
@@ -32,7 +67,7 @@ pub(crate) fn refuse_unknown(file: &Path, runners: &[&dyn Runner]) -> Result<(),
         },
     );
     checked.map_err(|mut error| {
-        if load_checked(file, runners, true).is_ok() {
+        if load_checked(file, runners, Images::Recorded).is_ok() {
             error.message += "; use --ignore-unknown to replay without it";
         }
         error
@@ -40,12 +75,12 @@ pub(crate) fn refuse_unknown(file: &Path, runners: &[&dyn Runner]) -> Result<(),
 }
 
 /// As [`load_checked`], for a command that runs the reproducer: prints the notes, and confines the checker.
-pub(crate) fn load_to_run<'e>(
+pub fn load_to_run<'e>(
     file: &Path,
     runners: &[&'e dyn Runner],
     console: &Console,
 ) -> Result<(Reproducer, &'e dyn Runner, Vec<String>), CliError> {
-    let (reproducer, runner, notes) = load_checked(file, runners, true)?;
+    let (reproducer, runner, notes) = load_checked(file, runners, Images::Recorded)?;
     if let Some(environment) = &reproducer.environment {
         runner.impose(environment);
     }
@@ -58,8 +93,8 @@ pub(crate) fn load_with_current_images<'e>(
     runners: &[&'e dyn Runner],
     console: &Console,
 ) -> Result<(Reproducer, &'e dyn Runner, Vec<String>), CliError> {
-    let (reproducer, runner, notes) = prepare_to_run(load_checked(file, runners, false)?, file, console)?;
-    for change in changed_secrets(&reproducer.scenario) {
+    let (reproducer, runner, notes) = prepare_to_run(load_checked(file, runners, Images::Current)?, file, console)?;
+    for change in REPRODUCERS.get().changed_secrets(&reproducer.scenario) {
         console.print_note(&format!("{}: {change}", file.display()));
     }
     Ok((reproducer, runner, notes))
@@ -70,35 +105,26 @@ fn prepare_to_run<'e>(
     file: &Path,
     console: &Console,
 ) -> Result<(Reproducer, &'e dyn Runner, Vec<String>), CliError> {
-    let restored = formats::suite::restore(&mut reproducer.scenario);
-    notes.extend(restored.map_err(|error| locate_error(file, error.under("scenario")))?);
+    let restored = REPRODUCERS.get().restore(&mut reproducer.scenario, &mut |note| notes.push(note));
     notes.iter().for_each(|note| console.print_note(note));
-    formats::read_secrets(&json::to_value(&reproducer.scenario))
+    restored
         .map_err(|all| all.into_iter().map(|error| locate_error(file, error.under("scenario"))).collect::<Vec<_>>())?;
     checker::confine(&mut reproducer.scenario, runner, file, console)?;
     Ok((reproducer, runner, notes))
 }
 
-/// A reproducer may come from a stranger, and a build would run outside of the simulation.
-fn refuse_builds(scenario: &Scenario, file: &Path) -> Result<(), CliError> {
-    stored::check_builds_nothing(scenario).map_err(|error| locate_error(file, error.under("scenario")).into())
-}
-
 /// Loads and checks a reproducer. Returns it with its protocol and with notes for the user. Parts that this version
 /// does not know are removed, each with a note.
-pub(crate) fn load_checked<'e>(
+pub fn load_checked<'e>(
     file: &Path,
     runners: &[&'e dyn Runner],
-    keeps_images: bool,
+    images: Images,
 ) -> Result<(Reproducer, &'e dyn Runner, Vec<String>), CliError> {
     let LoadedReproducer { mut reproducer, mut notes } = Reproducer::load(file)?;
-    stored::keep_recorded_behaviour(&mut reproducer);
-    if keeps_images {
-        refuse_builds(&reproducer.scenario, file)?;
-    } else {
-        stored::unpin_images(&mut reproducer.scenario.params);
-    }
-    find_project(&mut reproducer.scenario.params, file).map_err(|error| locate_error(file, error.under("scenario")))?;
+    REPRODUCERS
+        .get()
+        .open(&mut reproducer, file, images)
+        .map_err(|error| locate_error(file, error.under("scenario")))?;
     loop {
         match check_reproducer(runners, &reproducer, file) {
             Ok(runner) => {

@@ -5,9 +5,9 @@ use std::cell::RefCell;
 use std::io::{ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
-use crate::options::captures::Captures;
 use crate::pipeline::campaign::all_cores;
 use crate::pipeline::files::save_text;
+use crate::pipeline::inspector::{Captures, INSPECTOR};
 use crate::pipeline::recording::Recording;
 use crate::pipeline::reproducer_file::FAILURES;
 use crate::pipeline::run_page::{self, Extras};
@@ -39,13 +39,13 @@ use seedstorm_kernel::sim::{Outcome, Tracer};
 use seedstorm_model::explain::Explanation;
 
 #[derive(Clone, Debug, Default, clap::Args)]
-pub(crate) struct RunOutput {
+pub struct RunOutput {
     /// Write an HTML report of the run to this file, with a diagram and a log
     #[arg(long, value_name = "FILE.html")]
     report: Option<PathBuf>,
     /// Open the HTML report in a browser. Without --report, it is written to the directory "failures"
     #[arg(long)]
-    pub(crate) open: bool,
+    pub open: bool,
     /// Add a chart of the chance of failure over time to the HTML report, estimated from this many extra runs
     #[arg(long, value_name = "RUNS", num_args = 0..=1, require_equals = true, default_missing_value = "64", value_parser = clap::value_parser!(u64).range(3..=100_000))]
     chances: Option<u64>,
@@ -84,7 +84,7 @@ pub(crate) struct RunOutput {
     pub(crate) json: bool,
     /// Exit with 1 if any property is violated and with 125 if the result is unknown, for `git bisect run`
     #[arg(long)]
-    pub(crate) bisect: bool,
+    pub bisect: bool,
 }
 
 /// Traces that are being written, each with its file.
@@ -107,7 +107,7 @@ impl Traces {
 
 impl RunOutput {
     /// The console of a command that may write a trace.
-    pub(crate) fn console(&self) -> Console {
+    pub fn console(&self) -> Console {
         let console = Console::new(self.json);
         if self.is_stdout() { console.with_text_on_stderr() } else { console }
     }
@@ -188,7 +188,7 @@ impl RunOutput {
     }
 
     /// The first option that asks for an output of the run.
-    pub(crate) fn first_given(&self) -> Option<&'static str> {
+    pub fn first_given(&self) -> Option<&'static str> {
         let flags = [
             ("--trace", self.trace.is_some()),
             ("--open", self.open),
@@ -198,8 +198,18 @@ impl RunOutput {
         self.files().map(|(option, _)| option).chain(flags.into_iter().filter(|it| it.1).map(|it| it.0)).next()
     }
 
-    pub(crate) fn captures(&self, runner: &dyn Runner) -> Result<Captures, CliError> {
-        Captures::new([self.pcap.as_deref(), self.core.as_deref()], runner)
+    pub(crate) fn captures(&self, runner: &dyn Runner) -> Result<Option<Box<dyn Captures>>, CliError> {
+        let (pcap, core) = (self.pcap.as_deref(), self.core.as_deref());
+        if pcap.is_some() && !runner.has_sockets() {
+            return Err(CliError::input(format!(
+                "--pcap: the nodes of {} have no sockets; --trace writes their messages",
+                runner.name()
+            )));
+        }
+        if core.is_some() && runner.environment(&[]).is_none() {
+            return Err(CliError::input(format!("--core: the nodes of {} are not Linux programs", runner.name())));
+        }
+        Ok(INSPECTOR.get().captures(pcap, core))
     }
 
     /// Whether a few lines say enough about the run.
@@ -322,7 +332,7 @@ impl RunOutput {
     }
 
     /// Prints the logs of what `run` runs, if they are requested.
-    pub(crate) fn with_logs<T>(&self, names: NodeNames, run: impl FnOnce() -> T) -> T {
+    pub fn with_logs<T>(&self, names: NodeNames, run: impl FnOnce() -> T) -> T {
         thread_local!(static NAMES: RefCell<NodeNames> = RefCell::default());
         let print: Reader = |at, node, line| {
             let name = NAMES.with_borrow(|names| names.of(node));
@@ -356,7 +366,7 @@ impl RunOutput {
 }
 
 /// Checks that a path is free, or is a file that `--force` allows to overwrite.
-pub(crate) fn check_overwrite(path: &Path, option: &str, force: bool) -> Result<(), CliError> {
+pub fn check_overwrite(path: &Path, option: &str, force: bool) -> Result<(), CliError> {
     if path.exists() && !path.is_file() {
         return Err(CliError::input(format!("{option}: {} is not a regular file", path.display())));
     }

@@ -9,7 +9,7 @@ use super::scenario_files::{check_is_scenario, load_or_read, note_built_in_file,
 use super::set_args::{Runs, SetArgs};
 use super::single_run::{Options, prepare, run_prepared};
 use super::state_args::StateArgs;
-use super::visit::VisitArgs;
+use crate::options::added::{Added, Visit};
 use crate::terminal::console::Console;
 use crate::terminal::error::CliError;
 use crate::terminal::exit::Exit;
@@ -60,13 +60,13 @@ impl ScenarioArgs {
     pub(crate) fn run(
         &self,
         path: &Path,
-        (options, state, visit): (&Options, &StateArgs, &VisitArgs),
+        (options, state, visit): (&Options, &StateArgs, &Added<dyn Visit>),
         runners: &[&dyn Runner],
         console: &mut Console,
     ) -> Result<Exit, CliError> {
         let (runner, document) = self.load(path, runners, console)?;
         let mut prepared = prepare(runner, &document, options, self.words("run", path))?;
-        if visit.is_requested() {
+        if let Some(visit) = visit.requested() {
             let first =
                 || Ok(prepared.request().run(RunOptions::default())?.outcome.violation.map(|violation| violation.at));
             return visit.execute(prepared.request(), (&first, None), &options.output, console);

@@ -8,15 +8,13 @@ use crate::report::files::REPRODUCER_SUFFIX;
 use crate::sweep::is_sweep;
 use crate::terminal::console::Console;
 use crate::terminal::shell::{command, quote};
-use seedstorm_application::roles;
-use seedstorm_application::stored::include_files;
 use seedstorm_campaign::campaign::{FREQUENCIES_FILE, UnusableFile};
-use seedstorm_campaign::formats::{has_version_line, is_yaml, is_yaml_scenario};
+use seedstorm_campaign::formats::{PROJECTS, has_version_line, is_yaml, is_yaml_scenario};
 use seedstorm_campaign::shipped;
 use seedstorm_kernel::scenario::{Document, Scenario, ScenarioError};
 
 /// Refuses the other files that seedstorm reads or writes, and says what each is for.
-pub(crate) fn check_is_scenario(document: &Document) -> Result<(), ScenarioError> {
+pub fn check_is_scenario(document: &Document) -> Result<(), ScenarioError> {
     let has = |field: &str| document.protocol().is_none() && document.value().get(field).is_some();
     let with_file = |words: &str| {
         let file = document.file().filter(|&file| file != STANDARD_INPUT).unwrap_or("FILE");
@@ -43,7 +41,7 @@ pub(crate) fn check_is_scenario(document: &Document) -> Result<(), ScenarioError
 }
 
 /// Loads a file, a built-in scenario, or standard input for `-`. `only` has the services of `--only`.
-pub(crate) fn load_or_read(path: &Path, only: &[String]) -> Result<Document, Vec<ScenarioError>> {
+pub fn load_or_read(path: &Path, only: &[String]) -> Result<Document, Vec<ScenarioError>> {
     let document = if path == Path::new("-") { read_standard_input()? } else { shipped::load_only(path, only)? };
     shipped::check_only(&document, only).map_err(|error| vec![error])?;
     Ok(document)
@@ -56,26 +54,26 @@ fn read_standard_input() -> Result<Document, Vec<ScenarioError>> {
     let document = match io::stdin().take(MAX_BYTES).read_to_string(&mut text) {
         Err(error) => Err(refuse(format!("cannot be read: {error}"))),
         Ok(bytes) if bytes as u64 == MAX_BYTES => Err(refuse("a scenario must be smaller than 64 MiB".to_owned())),
-        Ok(_) => Document::named(STANDARD_INPUT, &text).and_then(|it| include_files(it, Path::new(""))),
+        Ok(_) => Document::named(STANDARD_INPUT, &text).and_then(|it| PROJECTS.get().include_files(it)),
     };
     document.map_err(|error| vec![error])
 }
 
 /// Prints what the user should know about the files that a scenario was translated from.
-pub(crate) fn note_origin(document: &Document, console: &Console) {
+pub fn note_origin(document: &Document, console: &Console) {
     document.origin().into_iter().flat_map(|origin| &origin.notes).for_each(|note| console.print_note(note));
 }
 
 /// Says which roles of services were inferred.
 pub(crate) fn note_roles(document: &Document, completed: &Scenario, console: &Console) {
-    for note in roles::notes(document.value(), completed) {
+    for note in PROJECTS.get().notes(document, completed) {
         console.print_note(&note);
     }
 }
 
 /// The Compose file of a directory that has no scenarios, which the directory then stands for.
 fn only_compose_file(directory: &Path) -> Option<PathBuf> {
-    let file = seedstorm_compose::file_in(directory)?;
+    let file = PROJECTS.get().file_in(directory)?;
     let is_scenario = |path: &PathBuf| {
         let is_output = [REPRODUCER_SUFFIX, ".shrunk.json"].iter().any(|end| path.to_string_lossy().ends_with(end));
         *path != file && !is_output && shipped::load(path).is_ok_and(|it| it.protocol().is_some() || is_sweep(&it))

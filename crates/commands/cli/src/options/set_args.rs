@@ -2,22 +2,20 @@
 
 use std::path::Path;
 
+use seedstorm_campaign::formats::PROJECTS;
+use seedstorm_campaign::runner::PROGRAM;
 use serde_json::Value;
 
 use crate::settings::{self, Changes, Crashes, KnownPaths, PlainFault, PlainScenario};
 use crate::terminal::shell::{command, quote};
-use seedstorm_application::settings::FaultLevel;
-use seedstorm_application::spec::PROTOCOL;
-use seedstorm_base::json;
 use seedstorm_base::rng::Seed;
-use seedstorm_campaign::application_grid::has_implicit_level;
 use seedstorm_campaign::runner::{Runner, prepare, runner_for};
 use seedstorm_campaign::shipped;
 use seedstorm_kernel::scenario::{Document, ScenarioError};
 use seedstorm_model::fault::FaultKind;
 
 #[derive(Debug, Default, clap::Args)]
-pub(crate) struct SetArgs {
+pub struct SetArgs {
     /// Change a setting, such as nodes=3 or params.pre_vote=false, one of the times interval=50ms (between heartbeats),
     /// timeout=300ms and repair=2s (after a crash), or one of the faults crashes=10 and partitions=10 (per minute),
     /// loss=5% and delay=20ms; 0 turns a fault off; can be repeated
@@ -71,7 +69,7 @@ impl SetArgs {
     }
 
     /// Checks that this scenario can have these settings, and that none is given twice.
-    pub(crate) fn check(&self, scenario: &Value, runners: &[&dyn Runner]) -> Result<(), ScenarioError> {
+    pub fn check(&self, scenario: &Value, runners: &[&dyn Runner]) -> Result<(), ScenarioError> {
         // Collecting the paths takes longer than most runs.
         let known = self.set.iter().any(|it| !settings::is_short(&it.name)).then(|| KnownPaths::of(runners));
         for (n, Assignment { name, .. }) in self.set.iter().enumerate() {
@@ -97,7 +95,7 @@ impl SetArgs {
     }
 
     /// Changes a scenario for many seeds. Returns notes about its new faults.
-    pub(crate) fn apply(&self, document: &mut Document, runners: &[&dyn Runner]) -> Result<Vec<String>, ScenarioError> {
+    pub fn apply(&self, document: &mut Document, runners: &[&dyn Runner]) -> Result<Vec<String>, ScenarioError> {
         let bug = document.value()["bug"].as_str().map(str::to_owned);
         self.apply_for(Runs::Many, bug.as_deref(), document, runners)
     }
@@ -155,8 +153,8 @@ impl SetArgs {
         settings::exempt_from_swarm(scenario, &changes);
         notes.extend(changes.iter().filter_map(|(name, value)| settings::too_rare(scenario, name, value)));
         notes.extend(settings::remaining_crashes(scenario, &changes));
-        if has_implicit_level(scenario) && self.set.iter().any(|it| PlainFault::named(&it.name).is_some()) {
-            scenario["params"]["fault_level"] = json::to_value(&FaultLevel::None);
+        let names_fault = self.set.iter().any(|it| PlainFault::named(&it.name).is_some());
+        if names_fault && PROJECTS.get().remove_implicit_level(scenario) {
             notes.push("the faults of --set replace the application's default faults".to_owned());
         }
         Ok(notes)
@@ -171,7 +169,7 @@ impl SetArgs {
         runners: &[&dyn Runner],
     ) -> Result<Vec<String>, ScenarioError> {
         // The trial run of an application checks its settings. A file's own mistake is reported without these.
-        if document.protocol() == Some(PROTOCOL) || runner_for(runners, document).is_err() {
+        if document.protocol() == Some(PROGRAM) || runner_for(runners, document).is_err() {
             return Ok(Vec::new());
         }
         let (stated, options) = (document.clone(), self.suffix());

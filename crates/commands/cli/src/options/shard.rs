@@ -52,7 +52,7 @@ const fn counted(name: &'static str, task: &'static str, first: u64, total: Sour
 }
 
 /// Parses `2/4`, `auto` or `auto/4`.
-pub(crate) fn parse(text: &str) -> Result<Shard, String> {
+pub fn parse(text: &str) -> Result<Shard, String> {
     let variable = |name: &str| env::var(name).ok();
     match text.strip_prefix("auto") {
         Some("") => automatic(None, variable),
@@ -102,7 +102,7 @@ fn parsed(name: &str, text: &str) -> Result<u64, String> {
 }
 
 /// Checks that there are `count` seeds from this one on, and at least one for each shard.
-pub(crate) fn check_seeds(from: u64, count: u64, shard: Option<Shard>) -> Result<(), CliError> {
+pub fn check_seeds(from: u64, count: u64, shard: Option<Shard>) -> Result<(), CliError> {
     let message = match shard {
         _ if count == 0 => "--seeds must be at least 1".to_owned(),
         _ if from.checked_add(count).is_none() => format!("--from: there are not enough seeds after {from}"),

@@ -35,14 +35,14 @@ use seedstorm_model::fault::{FaultKind, FaultPlan};
 
 /// Which run of a scenario to make, and what to write.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Options {
+pub struct Options {
     /// Seed that determines every random choice of the run
     #[arg(long, value_name = "SEED", default_value = "0")]
-    pub(crate) seed: Seed,
+    pub seed: Seed,
     #[command(flatten)]
-    pub(crate) reproducer_args: ReproducerArgs,
+    pub reproducer_args: ReproducerArgs,
     #[command(flatten)]
-    pub(crate) output: RunOutput,
+    pub output: RunOutput,
 }
 
 impl Options {
@@ -67,7 +67,7 @@ pub(crate) struct Prepared<'e> {
 }
 
 /// Runs a scenario, which the command with these words does as well. `log` sees the trace.
-pub(crate) fn run(
+pub fn run(
     (runner, document): (&dyn Runner, &Document),
     words: String,
     (args, state): (&Options, &StateArgs),
@@ -100,11 +100,15 @@ pub(crate) fn run_prepared(
     }
     let (tracer, history) = (traces.tracer_beside(log), args.output.wants_history());
     let captures = args.output.captures(runner)?;
-    let (until, nodes, inspection) = (state.until, state.nodes(&prepared.request())?, captures.inspection());
+    let (until, nodes, inspection) = (
+        state.until,
+        state.nodes(&prepared.request())?,
+        captures.as_ref().map(|it| it.inspection()).unwrap_or_default(),
+    );
     let options = RunOptions { until, nodes, tracer, traffic: true, history, inspection, ..RunOptions::default() };
     let result =
         args.output.record(traces, prepared.request().names(), || prepared.request().run_timed(options, console))?;
-    captures.finish(console)?;
+    captures.map(|it| it.finish(console)).transpose()?;
     state.note_early_end(&result.outcome, console);
     report((args, state), &prepared, &result, console)
 }

@@ -8,7 +8,7 @@ use seedstorm_base::time::Time;
 use seedstorm_kernel::sim::{Ending, Outcome};
 
 #[derive(Debug, Default, clap::Args)]
-pub(crate) struct StateArgs {
+pub struct StateArgs {
     /// Stop at this virtual time, such as 4.31s
     #[arg(long, value_name = "TIME", conflicts_with_all = ["at", "action"])]
     pub(crate) until: Option<Time>,

@@ -1,6 +1,6 @@
 //! Lets `run` and `replay` judge a stored broken call by the code as it is now.
 
-use seedstorm_campaign::calls::{Reaimed, reaim};
+use seedstorm_campaign::corpus::{PROJECT_CHANGES, Renewed};
 use seedstorm_campaign::runner::Runner;
 use seedstorm_kernel::scenario::{Scenario, ScenarioError};
 use seedstorm_model::fault::FaultPlan;
@@ -15,17 +15,17 @@ pub(crate) fn renew(
     plan: &mut FaultPlan,
     is_bisecting: bool,
 ) -> Result<Option<String>, ScenarioError> {
-    match reaim(runner, scenario, plan, interrupt::stop_flag())? {
-        Reaimed::Aimed(run) => (*scenario, *plan) = *run,
-        Reaimed::Gone(gone) if is_bisecting || gone.is_error() => {
-            return Err(ScenarioError::new("", format!("no call can be broken, because {gone}")));
+    match PROJECT_CHANGES.get().renew(runner, scenario, plan, interrupt::stop_flag())? {
+        Renewed::Aimed(run) => (*scenario, *plan) = *run,
+        Renewed::Gone { why, is_error } if is_bisecting || is_error => {
+            return Err(ScenarioError::new("", format!("no call can be broken, because {why}")));
         }
-        Reaimed::Gone(gone) => {
+        Renewed::Gone { why, .. } => {
             plan.timeline.clear();
-            return Ok(Some(format!("no call is broken in this run, because {gone}")));
+            return Ok(Some(format!("no call is broken in this run, because {why}")));
         }
         // The run itself reports the interrupt.
-        Reaimed::Stopped => {}
+        Renewed::Stopped => {}
     }
     Ok(None)
 }

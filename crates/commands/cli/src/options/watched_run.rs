@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use crate::pipeline::inspector::DiagnosisRequest;
 use crate::pipeline::recording::Recording;
 use crate::pipeline::run_request::{RunRequest, nondeterminism_error};
 use crate::report::terminal::{count, plural};
@@ -10,14 +11,13 @@ use crate::terminal::error::CliError;
 use crate::terminal::interrupt;
 use crate::terminal::spinner::Spinner;
 use seedstorm_base::time::Time;
-use seedstorm_campaign::diagnosis;
 use seedstorm_campaign::runner::{FirstDifference, RunOptions, RunResult};
 use seedstorm_kernel::logs;
 use seedstorm_kernel::sim::Outcome;
 
 impl RunRequest<'_> {
     /// Runs it. An interrupt is an error.
-    pub(crate) fn run(&self, options: RunOptions<'_>) -> Result<RunResult, CliError> {
+    pub fn run(&self, options: RunOptions<'_>) -> Result<RunResult, CliError> {
         let _spinner = logs::reader().is_none().then(|| Spinner::start(&format!("running {}", self.scenario.protocol)));
         self.run_until(options, interrupt::stop_flag())
     }
@@ -50,7 +50,7 @@ impl RunRequest<'_> {
         until: Option<Time>,
     ) -> Result<Option<Recording>, CliError> {
         let _spinner = Spinner::start("recording the run");
-        Recording::of(self, outcome, diagnosis::Options { until, ..Default::default() }, interrupt::stop_flag())
+        Recording::of(self, outcome, (None, DiagnosisRequest { until, ..Default::default() }), interrupt::stop_flag())
     }
 }
 

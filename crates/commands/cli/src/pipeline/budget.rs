@@ -12,10 +12,10 @@ use seedstorm_kernel::activity::{self, SlowRun};
 use crate::terminal::interrupt;
 use crate::terminal::ticker::Ticker;
 
-pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(20);
+pub const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// How long after a strict deadline all work is cancelled.
-pub(crate) const GRACE: Duration = Duration::from_secs(4);
+pub const GRACE: Duration = Duration::from_secs(4);
 
 /// How many runs the determinism check takes, with the trial run of its process, and how many the report of a finding.
 const RUNS_TO_RECHECK: u32 = 2;
@@ -28,7 +28,7 @@ const SLOW_SHRINK_TIME: Duration = Duration::from_secs(120);
 const MOST_SHARES: usize = 3;
 
 #[derive(Clone, Copy)]
-pub(crate) enum TimeLimit {
+pub enum TimeLimit {
     None,
     /// No seed starts after this instant.
     ForSeeds(Instant),
@@ -38,9 +38,9 @@ pub(crate) enum TimeLimit {
 
 /// The real time, and the flag of Ctrl-C.
 #[derive(Clone)]
-pub(crate) struct Clock {
-    pub(super) now: Arc<dyn Fn() -> Instant + Send + Sync>,
-    pub(super) interrupt: &'static AtomicBool,
+pub struct Clock {
+    pub now: Arc<dyn Fn() -> Instant + Send + Sync>,
+    pub interrupt: &'static AtomicBool,
 }
 
 impl Clock {
@@ -51,7 +51,7 @@ impl Clock {
 
 /// The work that gets a share of the time for shrinking.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum Share {
+pub enum Share {
     /// It leaves a third of that time to the shrunk scenarios.
     Reduction,
     Shrinking,
@@ -161,7 +161,7 @@ impl Shared {
 }
 
 /// Sets the flags that end the stages, when their time has come or the program is interrupted.
-pub(super) struct Budget {
+pub struct Budget {
     shared: Arc<Shared>,
     /// The time for reducing and shrinking all cases, if it is limited.
     shrink_time: Option<Duration>,
@@ -202,18 +202,18 @@ impl Budget {
         self.shared.elapsed()
     }
 
-    pub(super) fn is_interrupted(&self) -> bool {
+    pub fn is_interrupted(&self) -> bool {
         self.shared.clock.interrupt.load(Ordering::Relaxed)
     }
 
     /// For how long seeds may still start.
-    pub(super) fn time_for_seeds(&self) -> Option<Duration> {
+    pub fn time_for_seeds(&self) -> Option<Duration> {
         let (TimeLimit::ForSeeds(deadline) | TimeLimit::Strict(deadline)) = self.shared.limit else { return None };
         Some(deadline.saturating_duration_since((self.shared.clock.now)()))
     }
 
     /// Lets the limit cancel the first run too. Until one has finished, a run is assumed to take this long.
-    pub(super) fn limit_first_run(&self, estimate: Duration) {
+    pub fn limit_first_run(&self, estimate: Duration) {
         self.update(|demand| demand.estimate = Some(estimate));
     }
 
@@ -229,17 +229,17 @@ impl Budget {
     }
 
     /// The flag that cancels the runs with a broken call. The search may also set it.
-    pub(super) fn calls_flag(&self) -> &AtomicBool {
+    pub fn calls_flag(&self) -> &AtomicBool {
         &self.shared.ends_calls
     }
 
     /// The flag that cancels what follows the search.
-    pub(super) fn final_flag(&self) -> &AtomicBool {
+    pub fn final_flag(&self) -> &AtomicBool {
         self.shared.poll();
         self.flag(&self.shared.ends_all)
     }
 
-    pub(super) fn is_over(&self) -> bool {
+    pub fn is_over(&self) -> bool {
         self.final_flag().load(Ordering::Relaxed)
     }
 
@@ -262,7 +262,7 @@ impl Budget {
     }
 
     /// The search gets the time of the determinism check.
-    pub(super) fn note_no_recheck(&self) {
+    pub fn note_no_recheck(&self) {
         self.update(|demand| demand.skips_recheck = true);
     }
 
@@ -271,17 +271,17 @@ impl Budget {
     }
 
     /// An accepted flaky test has failed in a run that is yet to be noted.
-    pub(super) fn note_flaky_test(&self) {
+    pub fn note_flaky_test(&self) {
         self.update(|demand| demand.steady_runs -= 1);
     }
 
     /// Each thread has this many violations with a broken call to explain, and some may still need their confirmation.
-    pub(super) fn note_violations(&self, count: u32, has_unconfirmed: bool) {
+    pub fn note_violations(&self, count: u32, has_unconfirmed: bool) {
         self.update(|demand| (demand.call_reports, demand.has_unconfirmed_violation) = (count, has_unconfirmed));
     }
 
     /// Whether one more run still leaves the time for a report.
-    pub(super) fn has_spare_run(&self) -> bool {
+    pub fn has_spare_run(&self) -> bool {
         let needed = self.shared.demand().first_run.unwrap_or_default() * (1 + RUNS_TO_EXPLAIN);
         self.shared.strict_total().is_none_or(|total| self.elapsed() + needed <= total)
     }
@@ -292,7 +292,7 @@ impl Budget {
     }
 
     /// What is left of the time for shrinking, if that is limited. The last result still gets its report.
-    pub(super) fn time_for(&self, share: Share) -> Option<Duration> {
+    pub fn time_for(&self, share: Share) -> Option<Duration> {
         let demand = self.shared.demand();
         let mut left = self.shrink_time?.saturating_sub(demand.spent_on_shrinking);
         if let Some(total) = self.shared.strict_total() {
@@ -304,7 +304,7 @@ impl Budget {
     }
 
     /// Gives the next of this many cases its part of that time.
-    pub(super) fn with_share<T>(&self, share: Share, cases: usize, work: impl FnOnce(Option<Duration>) -> T) -> T {
+    pub fn with_share<T>(&self, share: Share, cases: usize, work: impl FnOnce(Option<Duration>) -> T) -> T {
         let began = self.elapsed();
         // The time that was kept suffices for one finding.
         let most = if self.shared.demand().keeps_time_to_shrink { 1 } else { MOST_SHARES };

@@ -1,4 +1,4 @@
-//! A case is a failing run with its files. Failing seeds, failed tests and broken calls all become cases.
+//! A case is a failing run with its files.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -6,17 +6,17 @@ use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
-use seedstorm_application::spec::PROTOCOL;
 use seedstorm_base::rng::Seed;
 use seedstorm_base::time::Time;
-use seedstorm_campaign::campaign::{Artifacts, Finding, Job, Nondeterminism, ScenarioResults};
-use seedstorm_campaign::diagnosis::Known;
+use seedstorm_campaign::campaign::{Artifacts, Job, Nondeterminism};
+use seedstorm_campaign::runner::PROGRAM;
 use seedstorm_campaign::runner::tight_timeout;
 use seedstorm_kernel::scenario::Reproducer;
 use seedstorm_kernel::sim::Outcome;
 use seedstorm_model::fault::FaultEntry;
 
 use super::budget::{Budget, Clock, TimeLimit};
+use super::campaign::Campaign;
 use super::files::Files;
 use super::reproducer_file::{file_name, name_part};
 use crate::report::files::REPRODUCER_SUFFIX;
@@ -24,71 +24,54 @@ use crate::terminal::error::CliError;
 use crate::terminal::events::Listener;
 use crate::terminal::shell::{command, quote};
 
-/// What has failed.
-pub(super) enum Kind {
-    /// A seed, a branch of the guided search, a run of a model, or a run with a crash.
-    Run { seed: Seed, branch: Option<u64> },
-    /// A test of a suite, in the runs of this finding.
-    Test(Box<Finding>),
-    /// A run with a broken call, or with two requests at once.
-    Call { is_race: bool },
-}
-
-pub(crate) struct Case {
-    pub(super) kind: Kind,
-    pub(super) reproducer: Reproducer,
-    /// Its files, and what is known about it.
-    pub(crate) kept: Artifacts,
-    /// Whether it has failed more than once.
-    pub(super) is_repeated: bool,
-    /// The outcome of its run, if that is at hand.
-    pub(super) outcome: Option<Outcome>,
-    /// What other runs have shown, if it fails in every run without faults.
-    pub(super) known: Option<Known>,
-    /// How its run has differed when it was repeated.
-    pub(super) differed: Option<Nondeterminism>,
-}
-
-impl Case {
+pub struct Case {
     /// The seed in which it was found.
-    pub(super) fn seed(&self) -> Seed {
-        match &self.kind {
-            Kind::Run { seed, .. } => *seed,
-            Kind::Test(finding) if self.reproducer.seed.is_some() => finding.cheapest.seed,
-            Kind::Test(_) | Kind::Call { .. } => Seed(0),
-        }
-    }
+    pub seed: Seed,
+    /// Its number, if it is a branch of the guided search.
+    pub(super) branch: Option<u64>,
+    pub reproducer: Reproducer,
+    /// Its files, and what is known about it.
+    pub kept: Artifacts,
 
-    /// The finding of a failed test.
-    pub(super) fn test(&self) -> Option<&Finding> {
-        if let Kind::Test(finding) = &self.kind { Some(finding) } else { None }
-    }
+    /// The outcome of its run, if that is at hand.
+    pub outcome: Option<Outcome>,
 
-    /// Whether it is a failed test whose least disturbance is not known yet.
-    pub(super) fn is_reducible(&self) -> bool {
-        self.test().is_some() && self.kept.disturbance.is_none()
-    }
+    /// How its run has differed when it was repeated.
+    pub differed: Option<Nondeterminism>,
 }
 
 /// What all stages of one campaign use.
-pub(crate) struct Pipeline<'a> {
-    pub(super) job: &'a Job<'a>,
-    pub(super) jobs: NonZeroUsize,
-    pub(super) files: &'a Files,
-    pub(super) listener: &'a dyn Listener,
-    pub(super) budget: Budget,
+pub struct Pipeline<'a> {
+    pub job: &'a Job<'a>,
+    pub jobs: NonZeroUsize,
+    pub files: &'a Files,
+    pub listener: &'a dyn Listener,
+    pub budget: Budget,
     /// The reproducers that it has written and that were not there before.
     written: Mutex<Vec<PathBuf>>,
 }
 
 impl<'a> Pipeline<'a> {
     /// A pipeline without a time limit, for runs that another search has found.
-    pub(crate) fn new(job: &'a Job<'a>, jobs: NonZeroUsize, files: &'a Files, listener: &'a dyn Listener) -> Self {
+    pub fn new(job: &'a Job<'a>, jobs: NonZeroUsize, files: &'a Files, listener: &'a dyn Listener) -> Self {
         let budget = Budget::start(Clock::real(), TimeLimit::None, files.shrink_time, job.is_expensive());
         Self::with_budget(budget, job, jobs, files, listener)
     }
 
-    pub(super) fn with_budget(
+    /// The pipeline of a campaign, in which this job runs.
+    pub fn of(campaign: &Campaign<'a>, job: &'a Job<'a>, listener: &'a dyn Listener) -> Self {
+        let budget =
+            Budget::start(campaign.clock.clone(), campaign.limit, campaign.files.shrink_time, job.is_expensive());
+        if campaign.options.sample.one_in == 0 {
+            budget.note_no_recheck();
+        }
+        if campaign.keeps_time_to_shrink {
+            budget.keep_time_to_shrink();
+        }
+        Self::with_budget(budget, job, campaign.options.jobs, campaign.files, listener)
+    }
+
+    fn with_budget(
         budget: Budget,
         job: &'a Job<'a>,
         jobs: NonZeroUsize,
@@ -104,13 +87,13 @@ impl<'a> Pipeline<'a> {
     }
 
     /// Saves a run whose outcome is at hand.
-    pub(crate) fn save_run(&self, reproducer: Reproducer, outcome: Outcome) -> Result<Case, CliError> {
-        let kind = Kind::Run { seed: reproducer.seed.unwrap_or(Seed(0)), branch: None };
-        Ok(Case { outcome: Some(outcome), ..self.save(kind, &self.name_of(&reproducer), reproducer)? })
+    pub fn save_run(&self, reproducer: Reproducer, outcome: Outcome) -> Result<Case, CliError> {
+        let seed = reproducer.seed.unwrap_or(Seed(0));
+        Ok(Case { outcome: Some(outcome), ..self.save(seed, &self.name_of(&reproducer), reproducer)? })
     }
 
     /// The name for the file of a failing seed. Scenarios in different directories may share its first part.
-    pub(super) fn name_of(&self, reproducer: &Reproducer) -> String {
+    pub fn name_of(&self, reproducer: &Reproducer) -> String {
         format!("{}-{}", self.file_stem(), file_name(reproducer))
     }
 
@@ -127,13 +110,12 @@ impl<'a> Pipeline<'a> {
         Ok((file, replay))
     }
 
-    pub(super) fn save(&self, kind: Kind, name: &str, reproducer: Reproducer) -> Result<Case, CliError> {
+    pub fn save(&self, seed: Seed, name: &str, reproducer: Reproducer) -> Result<Case, CliError> {
         let kept = self.write(name, &reproducer)?;
-        let is_repeated = matches!(kind, Kind::Call { .. });
-        Ok(Case { kind, reproducer, kept, is_repeated, outcome: None, known: None, differed: None })
+        Ok(Case { seed, branch: None, reproducer, kept, outcome: None, differed: None })
     }
 
-    pub(super) fn write(&self, name: &str, reproducer: &Reproducer) -> Result<Artifacts, CliError> {
+    pub fn write(&self, name: &str, reproducer: &Reproducer) -> Result<Artifacts, CliError> {
         let (path, is_new) = self.files.save(name, reproducer)?;
         let file = path.display().to_string();
         self.written.lock().unwrap_or_else(PoisonError::into_inner).extend(is_new.then_some(path));
@@ -149,11 +131,7 @@ impl<'a> Pipeline<'a> {
 
     /// Removes the reproducers that better examples have replaced. Which example of a finding comes first depends on
     /// the speed of the threads, and the files of a campaign must not.
-    pub(super) fn remove_replaced(&self, results: &ScenarioResults) {
-        let of_seeds = results.tally.findings.iter().filter_map(|finding| Some(&finding.kept.as_ref()?.reproducer));
-        let of_calls = results.calls.iter().flat_map(|calls| calls.findings.iter().chain(&calls.unconfirmed));
-        let of_calls = of_calls.flat_map(|finding| &finding.reproducer);
-        let used: BTreeSet<&String> = of_seeds.chain(of_calls).collect();
+    pub(super) fn remove_replaced(&self, used: &BTreeSet<&String>) {
         let mut written = self.written.lock().unwrap_or_else(PoisonError::into_inner);
         for path in written.extract_if(.., |path| !used.contains(&path.display().to_string())) {
             // One that stays does no harm.
@@ -165,7 +143,7 @@ impl<'a> Pipeline<'a> {
 /// The last faults that the plan of programs has before the violation, such as `kill-1 at 1.2s`.
 fn last_faults(Reproducer { scenario, plan, verdict, .. }: &Reproducer) -> Vec<String> {
     const SHOWN: usize = 3;
-    let Some(failure) = verdict.as_ref().filter(|_| scenario.protocol == PROTOCOL) else { return Vec::new() };
+    let Some(failure) = verdict.as_ref().filter(|_| scenario.protocol == PROGRAM) else { return Vec::new() };
     let mut earlier: Vec<_> = plan.timeline.iter().map(|it| (it.at.unwrap_or(Time::ZERO), it)).collect();
     earlier.retain(|&(at, _)| at <= failure.at);
     earlier.sort_by_cached_key(|(at, _)| at.0 as usize);

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use seedstorm_base::atomic_file::{parent_directory, temporary_file_in, write_atomically};
 use seedstorm_campaign::runner::Runner;
+use seedstorm_campaign::shrink::added_passes::PASSES;
 use seedstorm_campaign::shrink::{self, ShrunkScenario};
 use seedstorm_kernel::scenario::Reproducer;
 use tempfile::NamedTempFile;
@@ -16,9 +17,9 @@ use crate::terminal::error::CliError;
 
 /// Where the files of findings go, and which files they get.
 #[derive(Debug)]
-pub(crate) struct Files {
+pub struct Files {
     pub(crate) folder: PathBuf,
-    pub(super) has_reports: bool,
+    pub has_reports: bool,
     /// The time for shrinking all findings of a scenario, if the user has stated it. Zero turns shrinking off.
     pub(super) shrink_time: Option<Duration>,
     /// The HTML report of the whole campaign, to which the report of each finding links.
@@ -28,7 +29,7 @@ pub(crate) struct Files {
 }
 
 impl Files {
-    pub(crate) fn new(folder: PathBuf, has_reports: bool, shrink_time: Option<Duration>) -> Self {
+    pub fn new(folder: PathBuf, has_reports: bool, shrink_time: Option<Duration>) -> Self {
         Self { folder, has_reports, shrink_time, summary: None, marker: None }
     }
 
@@ -36,12 +37,12 @@ impl Files {
         Self { summary, ..self }
     }
 
-    pub(crate) fn shrinks(&self) -> bool {
+    pub fn shrinks(&self) -> bool {
         self.shrink_time != Some(Duration::ZERO)
     }
 
     /// Checks before the first run that the directory can be used.
-    pub(crate) fn checked(mut self) -> Result<Self, CliError> {
+    pub fn checked(mut self) -> Result<Self, CliError> {
         if self.folder.exists() && !self.folder.is_dir() {
             return Err(CliError::input(format!("--out: {} exists and is not a directory", self.folder.display())));
         }
@@ -93,7 +94,7 @@ pub(crate) fn save_text(place: &Path, text: &str) -> Result<PathBuf, CliError> {
 }
 
 /// Writes a shrunk scenario to this place or beside it. Returns its path, and a note if it cannot refer to its project.
-pub(super) fn save_shrunk(
+pub fn save_shrunk(
     runner: &dyn Runner,
     shrunk: &ShrunkScenario,
     place: &Path,
@@ -103,7 +104,7 @@ pub(super) fn save_shrunk(
     let unwritable = |error| CliError::unwritable(place, &error);
     let (draft, _) = unused_path(place, |_| false).map_err(unwritable)?;
     write_atomically(&draft, shrink::text(&shrunk.scenario)).map_err(unwritable)?;
-    let file = shrink::scenario_file(runner, shrunk, place, stop);
+    let file = PASSES.get().file(runner, shrunk, place, stop);
     write_atomically(&draft, file.text.clone()).map_err(unwritable)?;
     // An earlier command may have written the same scenario.
     let path = save_text(place, &file.text)?;

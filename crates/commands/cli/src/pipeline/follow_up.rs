@@ -1,24 +1,20 @@
-//! What happens to each case after the search: it is verified, reduced, explained and shrunk.
+//! What happens to each case after the search: it is verified, explained and shrunk.
 
 use std::collections::BTreeSet;
-use std::num::NonZeroUsize;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
 use seedstorm_base::rng::Seed;
 use seedstorm_campaign::campaign::Nondeterminism;
-use seedstorm_campaign::campaign::suite::Disturbance;
-use seedstorm_campaign::diagnosis::SharedRuns;
-use seedstorm_campaign::parallel::parallel;
 use seedstorm_campaign::runner::RunOptions;
-use seedstorm_campaign::shrink::{self, ShrinkBudget, ShrinkError};
+use seedstorm_campaign::shrink::{self, ShrinkBudget};
 use seedstorm_kernel::panics::{CaughtPanic, catch_panic};
 use seedstorm_kernel::sim::Outcome;
 
 use super::budget::Share;
-use super::case::{Case, Kind, Pipeline};
-use super::file_systems;
+use super::case::{Case, Pipeline};
 use super::files::save_shrunk;
+use super::inspector::{Diagnoser, INSPECTOR, Known};
 use super::reproducer_file::default_output;
 use super::run_page::Extras;
 use super::run_request::RunRequest;
@@ -32,49 +28,45 @@ use crate::terminal::exit::Exit;
 use crate::terminal::shell::command;
 use crate::terminal::test_process;
 
-/// How many flaky tests and how many broken calls get a story and an HTML report. Each takes a few runs of the suite.
-pub(super) const MOST_REPORTS: usize = 5;
-
 /// Minimum number of runs that must fit into the budget of the search for a shrunk scenario.
 const MIN_RUNS_TO_SHRINK: u64 = 10;
 
+/// What the report of a case draws on, besides its run.
+#[derive(Clone, Copy)]
+pub struct Comparison<'a> {
+    pub diagnoser: Option<&'a dyn Diagnoser>,
+    pub known: Option<&'a Known>,
+    /// Whether its settings are those that a seed has drawn from the scenario.
+    pub marks_drawn_settings: bool,
+}
+
 impl Pipeline<'_> {
     /// Explains and shrinks runs that another search has found.
-    pub(crate) fn follow_up(&self, cases: &mut [Case]) -> Result<(), CliError> {
-        self.explain_all(cases.iter_mut().collect(), NonZeroUsize::MIN)?;
-        self.shrink_all(cases.iter_mut().collect())
+    pub fn follow_up(&self, cases: &mut [Case]) -> Result<(), CliError> {
+        self.explain_all(cases)?;
+        self.shrink_all(cases)
     }
 
-    /// Verifies, reduces and explains these cases, of which the first matter most.
-    pub(super) fn explain_all(&self, cases: Vec<&mut Case>, jobs: NonZeroUsize) -> Result<(), CliError> {
-        let (count, shared) = (cases.len(), SharedRuns::default());
+    /// Verifies and explains these cases.
+    pub(super) fn explain_all(&self, cases: &mut [Case]) -> Result<(), CliError> {
+        let (count, diagnoser) = (cases.len(), INSPECTOR.get().diagnoser());
+        let comparison = Comparison { diagnoser: diagnoser.as_deref(), known: None, marks_drawn_settings: true };
         let work = |(place, case): (usize, &mut Case)| {
-            let is_among_first = place < MOST_REPORTS || matches!(case.kind, Kind::Run { .. });
-            let has_time = is_among_first || self.budget.time_for(Share::Reduction) != Some(Duration::ZERO);
-            let is_reduced = has_time && self.files.shrinks() && case.is_reducible();
-            let is_explained = is_among_first && (self.files.has_reports || !case.is_repeated);
-            if !is_reduced && !is_explained {
-                return Ok(());
-            }
             self.listener.on(Event::Began(Activity::Explaining { place, count }));
-            let Some(mut outcome) = self.verify(case)? else { return Ok(()) };
-            if is_reduced {
-                let reduce = |time| self.reduce(case, outcome, time);
-                outcome = self.budget.with_share(Share::Reduction, count - place, reduce)?;
-            }
-            if is_explained { self.explain(case, &outcome, &shared) } else { Ok(()) }
+            self.verify(case)?.map_or(Ok(()), |outcome| self.explain(case, &outcome, comparison))
         };
-        let cases = cases.into_iter().enumerate().take_while(|_| !self.budget.is_over());
-        parallel(jobs, cases, work).into_iter().try_for_each(unless_cancelled)
+        // An error in one case does not keep the others from their reports.
+        let results: Vec<_> = cases.iter_mut().enumerate().take_while(|_| !self.budget.is_over()).map(work).collect();
+        results.into_iter().try_for_each(unless_cancelled)
     }
 
     /// Returns the outcome of a case's run, or `None` if it is not the one that was saved.
-    fn verify(&self, case: &mut Case) -> Result<Option<Outcome>, CliError> {
+    pub fn verify(&self, case: &mut Case) -> Result<Option<Outcome>, CliError> {
         if let Some(outcome) = case.outcome.take() {
             return Ok(Some(outcome));
         }
         let run = || self.request(case).run_until(RunOptions::default(), self.budget.final_flag());
-        let outcome = catch_panic(run).map_err(|panic| panicked_at_start(case.seed(), &panic))??.outcome;
+        let outcome = catch_panic(run).map_err(|panic| panicked_at_start(case.seed, &panic))??.outcome;
         if case.reproducer.digest == Some(outcome.digest) {
             return Ok(Some(outcome));
         }
@@ -83,12 +75,9 @@ impl Pipeline<'_> {
     }
 
     fn note_difference(&self, case: &mut Case) {
-        let run = match case.kind {
-            Kind::Run { branch: Some(number), .. } => format!("its branch {number}"),
-            _ => "it".to_owned(),
-        };
+        let run = case.branch.map_or("it".to_owned(), |number| format!("its branch {number}"));
         case.differed = Some(Nondeterminism {
-            seed: case.seed(),
+            seed: case.seed,
             what: format!("{run} failed, but gave a different result when it was run again"),
             parting: self.request(case).first_difference(self.budget.final_flag()),
         });
@@ -99,7 +88,7 @@ impl Pipeline<'_> {
     }
 
     /// Writes the report of a case. Without reports, a state machine's run still gets its story.
-    fn explain(&self, case: &mut Case, outcome: &Outcome, shared: &SharedRuns) -> Result<(), CliError> {
+    pub fn explain(&self, case: &mut Case, outcome: &Outcome, comparison: Comparison<'_>) -> Result<(), CliError> {
         let (request, stop) = (self.request(case), self.budget.final_flag());
         if !self.files.has_reports && !request.runner.capabilities().has_requests_and_logs {
             case.kept.explanation = request.explain(outcome, stop);
@@ -110,16 +99,13 @@ impl Pipeline<'_> {
         }
         let RunRequest { runner, scenario, plan } = self.request(case);
         let seed = case.reproducer.seed;
-        let open = if matches!(case.kind, Kind::Run { .. }) {
-            drawn_settings(self.job.document.value())
-        } else {
-            BTreeSet::new()
-        };
+        let Comparison { diagnoser, known, marks_drawn_settings } = comparison;
+        let open = if marks_drawn_settings { drawn_settings(self.job.document.value()) } else { BTreeSet::new() };
         let run = RunSetup { runner, scenario, plan, seed, source: self.file(), open: &open };
         let why = case.kept.why.as_deref().unwrap_or_default();
         let link = self.summary_link();
-        let (shared, known) = (Some(shared), case.known.as_ref());
-        let extras = Extras { why, shared, known, summary_link: link.as_deref(), ..Extras::default() };
+
+        let extras = Extras { why, diagnoser, known, summary_link: link.as_deref(), ..Extras::default() };
         match SavedReport::of((&run, outcome), (case.kept.reproducer.as_ref(), &case.kept.replay), extras, stop) {
             Err(error) if error.exit == Exit::Nondeterministic => self.note_difference(case),
             report => report?.add_to(&mut case.kept),
@@ -133,31 +119,31 @@ impl Pipeline<'_> {
     }
 
     /// Gives each of these cases a shrunk scenario, which users can keep as a regression test.
-    pub(super) fn shrink_all(&self, mut cases: Vec<&mut Case>) -> Result<(), CliError> {
-        cases.retain(|case| case.differed.is_none() && case.kept.disturbance != Some(Disturbance::AlwaysFails));
-        let (count, mut left_out) = (cases.len(), Vec::new());
-        for (place, case) in
-            cases.into_iter().enumerate().take_while(|_| self.files.shrinks() && !self.budget.is_over())
-        {
+    pub(super) fn shrink_all(&self, cases: &mut [Case]) -> Result<(), CliError> {
+        let cases: Vec<&mut Case> = cases.iter_mut().filter(|case| case.differed.is_none()).collect();
+        let count = cases.len();
+        for (place, case) in cases.into_iter().enumerate().take_while(|_| self.may_shrink()) {
             self.listener.on(Event::Began(Activity::Shrinking { place, count }));
-            if matches!(case.kind, Kind::Run { .. }) {
-                self.budget.with_share(Share::Shrinking, count - place, |time| self.shrink_run(case, time))?;
-                unless_cancelled(self.explain_shrunk(case))?;
-            } else if !self.budget.with_share(Share::Shrinking, count - place, |time| self.shrink_tests(case, time))? {
-                left_out.push(case.kept.reproducer.clone());
-            }
-        }
-        if let Some(first) = left_out.first() {
-            self.listener.on(Event::NoTimeToShrink { first, count: left_out.len() });
+            self.shrink(case, count - place)?;
         }
         Ok(())
+    }
+
+    pub fn may_shrink(&self) -> bool {
+        self.files.shrinks() && !self.budget.is_over()
+    }
+
+    /// Shrinks the next of this many cases, in its share of the time.
+    pub fn shrink(&self, case: &mut Case, cases_left: usize) -> Result<(), CliError> {
+        self.budget.with_share(Share::Shrinking, cases_left, |time| self.shrink_run(case, time))?;
+        unless_cancelled(self.explain_shrunk(case))
     }
 
     /// Removes faults, clients and nodes. It also says why the run fails, or why it was not shrunk.
     fn shrink_run(&self, Case { reproducer, kept, .. }: &mut Case, time: Option<Duration>) -> Result<(), CliError> {
         let (runner, stop) = (self.job.runner, self.budget.final_flag());
         let deadline = time.and_then(|time| Instant::now().checked_add(time));
-        kept.file_systems = file_systems::compare(runner, reproducer, time.map(|time| time / 4), stop);
+        kept.file_systems = INSPECTOR.get().file_systems(runner, reproducer, time.map(|time| time / 4), stop);
         // Counted in events, so that without a limit of time, the result does not depend on the speed of the machine.
         let mut budget = ShrinkBudget { deadline, ..ShrinkBudget::default() };
         if self.job.is_expensive() && deadline.is_some() {
@@ -197,36 +183,10 @@ impl Pipeline<'_> {
         }
         Ok(())
     }
-
-    /// Removes the tests that a failure of a suite does not need. Returns whether the time was enough for that.
-    fn shrink_tests(
-        &self,
-        Case { kind, reproducer, kept, .. }: &mut Case,
-        time: Option<Duration>,
-    ) -> Result<bool, CliError> {
-        let (runner, stop) = (self.job.runner, self.budget.final_flag());
-        let deadline = Instant::now() + time.unwrap_or_default();
-        // A race needs only its two requests, and its confirmation has already tried its test alone.
-        let result = match kind {
-            Kind::Call { is_race: true } => shrink::as_it_is(runner, reproducer, "two requests race"),
-            _ => shrink::shrink_tests(runner, (reproducer, kept.why.as_deref()), deadline, stop),
-        };
-        let shrunk = match result {
-            Ok(shrunk) => shrunk,
-            Err(error) => return Ok(error != ShrinkError::Interrupted),
-        };
-        let (path, note) = save_shrunk(runner, &shrunk, &default_output(kept.reproducer.as_ref()), stop)?;
-        note.inspect(|note| self.listener.on(Event::ShrunkWithNote { path: &path, note }));
-        if let Some((why, tests)) = kept.why.as_mut().zip(shrink::remaining_tests(&shrunk.scenario)) {
-            *why += &format!("; after shrinking, {tests}");
-        }
-        kept.shrunk = Some(path.display().to_string());
-        Ok(true)
-    }
 }
 
 /// A case keeps what it has if the time limit or an interrupt ends the work on it.
-pub(super) fn unless_cancelled(result: Result<(), CliError>) -> Result<(), CliError> {
+pub fn unless_cancelled(result: Result<(), CliError>) -> Result<(), CliError> {
     result.or_else(|error| if error.exit == Exit::Interrupted { Ok(()) } else { Err(error) })
 }
 

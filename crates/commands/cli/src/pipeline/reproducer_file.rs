@@ -12,10 +12,10 @@ use seedstorm_kernel::sim::{Failure, Outcome};
 use seedstorm_model::fault::FaultPlan;
 
 /// The directory for the files of failures, unless `--out` names another.
-pub(crate) const FAILURES: &str = "failures";
+pub const FAILURES: &str = "failures";
 
 /// Makes any text, such as the message of an assertion, fit into the name of a file.
-pub(crate) fn name_part(text: &str) -> String {
+pub fn name_part(text: &str) -> String {
     let words = text.split(|char: char| !char.is_ascii_alphanumeric() && char != '_').filter(|it| !it.is_empty());
     words.collect::<Vec<_>>().join("-").chars().take(60).collect()
 }
@@ -28,10 +28,10 @@ pub(crate) fn file_name(reproducer: &Reproducer) -> String {
 }
 
 /// The setting that names the version of an installed program.
-pub(crate) const INSTALLED: &str = "installed";
+pub const INSTALLED: &str = "installed";
 
 /// The reproducer of a run.
-pub(crate) fn create_reproducer(
+pub fn create_reproducer(
     runner: &dyn Runner,
     seed: Seed,
     scenario: &Scenario,
@@ -42,7 +42,7 @@ pub(crate) fn create_reproducer(
 }
 
 /// The same, from the failure of the run, its digest and its number of events.
-pub(crate) fn reproducer_of(
+pub fn reproducer_of(
     runner: &dyn Runner,
     seed: Seed,
     (scenario, plan): (&Scenario, &FaultPlan),
@@ -67,12 +67,12 @@ pub(crate) fn reproducer_of(
 }
 
 /// The default path of the shrunk scenario.
-pub(crate) fn default_output(reproducer: &Path) -> PathBuf {
+pub fn default_output(reproducer: &Path) -> PathBuf {
     with_ending(reproducer, ".shrunk.json")
 }
 
 /// The path of a reproducer, with another suffix.
-pub(crate) fn with_ending(reproducer: &Path, ending: &str) -> PathBuf {
+pub fn with_ending(reproducer: &Path, ending: &str) -> PathBuf {
     let name = reproducer.file_name().and_then(|name| name.to_str()).unwrap_or("run.json");
     let name = name.strip_suffix(REPRODUCER_SUFFIX).or_else(|| name.strip_suffix(".json")).unwrap_or(name);
     reproducer.with_file_name(format!("{name}{ending}"))

@@ -3,9 +3,9 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
+use super::inspector::{Diagnoser, Known};
 use super::recording::Recording;
 use super::run_request::nondeterminism_error;
-use crate::report::run::account_page::AccountPage;
 use crate::report::run::excerpt::{Excerpt, ExcerptRecorder};
 use crate::report::run::page::{Additions, Page, Recorder};
 use crate::report::run::setup::RunSetup;
@@ -13,7 +13,6 @@ use crate::report::run::verdict::RunVerdict;
 use crate::terminal::error::CliError;
 use crate::terminal::interrupt;
 use seedstorm_campaign::chances::Chance;
-use seedstorm_campaign::diagnosis::{Known, SharedRuns};
 use seedstorm_campaign::recording::ClusterRecording;
 use seedstorm_campaign::runner::{RunOptions, RunResult, StateObserver};
 use seedstorm_kernel::sim::{Outcome, Record, RecordKind, Tracer};
@@ -31,8 +30,8 @@ pub(crate) struct Extras<'a> {
     pub(crate) why: &'a str,
     /// Whether programs and services get the page of state machines.
     pub(crate) has_segments: bool,
-    /// The passing runs that other findings have been compared with.
-    pub(crate) shared: Option<&'a SharedRuns>,
+    /// What has compared other findings with passing runs.
+    pub(crate) diagnoser: Option<&'a dyn Diagnoser>,
     pub(crate) known: Option<&'a Known>,
     /// The address of the report of the gate that has found this run.
     pub(crate) summary_link: Option<&'a str>,
@@ -52,8 +51,10 @@ pub(crate) fn page(
     if has_segments || !runner.capabilities().has_requests_and_logs {
         return page_of_events(page, extras, rerun);
     }
-    let diagnosis = recording.and_then(|it| it.diagnosis.as_ref()).ok_or_else(nondeterminism_error)?;
-    Ok(AccountPage { diagnosis, chances, why, summary_link }.html(&page))
+    match &recording.ok_or_else(nondeterminism_error)?.diagnosis {
+        Some(diagnosis) => Ok(diagnosis.html(&page, chances, why, summary_link)),
+        None => page_of_events(page, extras, rerun),
+    }
 }
 
 /// The page that has each message, timer and state.

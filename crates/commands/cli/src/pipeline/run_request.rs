@@ -16,26 +16,26 @@ use seedstorm_model::explain::Explanation;
 use seedstorm_model::fault::FaultPlan;
 
 /// The error of two runs of one seed that differ.
-pub(crate) fn nondeterminism_error() -> CliError {
+pub fn nondeterminism_error() -> CliError {
     let message = "nondeterminism: two runs of one seed differ; the protocol depends on state outside the simulation";
     CliError::new(Exit::Nondeterministic, message)
 }
 
 /// What to run.
 #[derive(Clone, Copy)]
-pub(crate) struct RunRequest<'a> {
-    pub(crate) runner: &'a dyn Runner,
-    pub(crate) scenario: &'a Scenario,
-    pub(crate) plan: &'a FaultPlan,
+pub struct RunRequest<'a> {
+    pub runner: &'a dyn Runner,
+    pub scenario: &'a Scenario,
+    pub plan: &'a FaultPlan,
 }
 
 impl RunRequest<'_> {
-    pub(crate) fn names(&self) -> NodeNames {
+    pub fn names(&self) -> NodeNames {
         self.runner.node_names(self.scenario)
     }
 
     /// The node with this name or number, such as `db`, `n3` or `3`. An error names the option.
-    pub(crate) fn find_node(&self, option: &str, word: &str) -> Result<NodeId, CliError> {
+    pub fn find_node(&self, option: &str, word: &str) -> Result<NodeId, CliError> {
         let (nodes, names) = (self.scenario.nodes.layout(self.runner.groups())?.len(), self.names().0);
         let named = (0..).zip(&names).find(|(_, name)| *name == word).map(|(number, _)| number);
         let why = match named.or(word.strip_prefix('n').unwrap_or(word).parse().ok()).map(NodeId) {
@@ -48,7 +48,7 @@ impl RunRequest<'_> {
     }
 
     /// Runs it. It is an error if `stop` ends the run.
-    pub(crate) fn run_until(&self, options: RunOptions<'_>, stop: &AtomicBool) -> Result<RunResult, CliError> {
+    pub fn run_until(&self, options: RunOptions<'_>, stop: &AtomicBool) -> Result<RunResult, CliError> {
         let result = self.runner.run(self.scenario, self.plan.clone(), RunOptions { stop: Some(stop), ..options })?;
         if result.interrupted {
             let outcome = &result.outcome;

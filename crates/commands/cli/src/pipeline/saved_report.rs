@@ -6,6 +6,7 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::files::save_text;
+use super::inspector::DiagnosisRequest;
 use super::recording::Recording;
 use super::reproducer_file::with_ending;
 use super::run_page::{self, Extras};
@@ -20,8 +21,7 @@ use seedstorm_base::rng::Seed;
 use seedstorm_campaign::campaign::Artifacts;
 use seedstorm_campaign::campaign::answer::Answer;
 use seedstorm_campaign::chances::{Chance, FailedRun};
-use seedstorm_campaign::diagnosis;
-use seedstorm_campaign::formats;
+use seedstorm_campaign::formats::PROJECTS;
 use seedstorm_campaign::runner::{RunOptions, Runner, prepare};
 use seedstorm_kernel::scenario::Expect;
 use seedstorm_kernel::sim::Outcome;
@@ -45,7 +45,7 @@ impl SavedReport {
         stop: &AtomicBool,
     ) -> Result<Self, CliError> {
         let request = RunRequest { runner: run.runner, scenario: run.scenario, plan: run.plan };
-        let options = diagnosis::Options { shared: extras.shared, known: extras.known, ..Default::default() };
+        let options = (extras.diagnoser, DiagnosisRequest { known: extras.known, ..Default::default() });
         let own = (extras.recording.is_none() && run.runner.capabilities().has_requests_and_logs)
             .then(|| Recording::of(&request, outcome, options, stop)?.ok_or_else(nondeterminism_error))
             .transpose()?;
@@ -75,14 +75,14 @@ impl SavedReport {
         (runs, jobs): (u64, NonZeroUsize),
         stop: &AtomicBool,
     ) -> Result<Self, CliError> {
-        let (scenario, plan) = prepare(runner, &formats::load_written(&pending_files::place(file))?, Seed(0))?;
+        let (scenario, plan) = prepare(runner, &PROJECTS.get().load_written(&pending_files::place(file))?, Seed(0))?;
         let (source, open) = (file.display().to_string(), BTreeSet::new());
         let run = RunSetup { runner, scenario: &scenario, plan: &plan, seed: None, source: &source, open: &open };
         let request = RunRequest { runner, scenario: &scenario, plan: &plan };
         let outcome = request.run_until(RunOptions::default(), stop)?.outcome;
         let replay = command(&format!("run {}", quote(&source)));
         // The curve may use up the time, so the run is recorded first.
-        let recording = Recording::of(&request, &outcome, diagnosis::Options::default(), stop)?;
+        let recording = Recording::of(&request, &outcome, Default::default(), stop)?;
         let failed = FailedRun { runner, scenario: &scenario, plan: &plan, outcome: &outcome };
         let chances = if runs == 0 { Vec::new() } else { failed.chances(runs, jobs, stop) };
         let extras = Extras {

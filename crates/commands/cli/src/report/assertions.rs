@@ -73,7 +73,7 @@ pub(crate) fn add_counts(out: &mut TextReport, all: &Assertions) {
 }
 
 /// Adds the result of each in one run.
-pub(crate) fn add_results(out: &mut TextReport, all: &Assertions) {
+pub fn add_results(out: &mut TextReport, all: &Assertions) {
     let result = |it: &Assertion| match (it.failed, it.passed, it.reached, it.kind) {
         (1.., ..) => "FAILED",
         _ if it.untested.is_some() => "vacuous",

@@ -3,20 +3,16 @@
 //! The module `builder` derives one `Report` from the results. The formats `text`, `page`, `junit` and `github` only
 //! lay it out, and never see the results.
 
-pub(crate) mod builder;
-pub(crate) mod crashes;
-pub(crate) mod disturbance;
-mod entry;
-pub(crate) mod github;
+pub mod builder;
+pub mod entry;
+pub mod github;
 #[cfg(feature = "junit")]
-pub(crate) mod junit;
+pub mod junit;
 pub mod kill_matrix;
 mod kill_matrix_chart;
-pub(crate) mod page;
-mod report;
+pub mod page;
+pub mod report;
 pub mod shrink;
-#[cfg(all(test, feature = "junit"))]
-mod tests;
-pub(crate) mod text;
+pub mod text;
 
-pub(crate) use report::{Report, ScenarioReport};
+pub use report::{Report, ScenarioReport};

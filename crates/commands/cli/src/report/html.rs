@@ -6,7 +6,7 @@ use std::path::Path;
 use super::terminal::TextStyle;
 
 /// The colours and the basic styles of the reports of runs and of gates.
-pub(crate) const THEME: &str = include_str!("theme.css");
+pub const THEME: &str = include_str!("theme.css");
 
 /// The CSS class for text in this style.
 pub(crate) fn class(style: TextStyle) -> &'static str {
@@ -21,7 +21,7 @@ pub(crate) fn class(style: TextStyle) -> &'static str {
 
 /// Displays a value with the special characters of HTML escaped. Control characters except line breaks and tabs become
 /// U+FFFD.
-pub(crate) struct Escaped<T>(pub(crate) T);
+pub struct Escaped<T>(pub T);
 
 impl<T: Display> Display for Escaped<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -42,7 +42,7 @@ impl<T: Display> Display for Escaped<T> {
 }
 
 /// Fills in the `{{parts}}` of a template. Their content is not searched for further parts.
-pub(crate) fn filled(template: &str, parts: &[(&str, String)]) -> String {
+pub fn filled(template: &str, parts: &[(&str, String)]) -> String {
     let mut page = String::new();
     let mut rest = template;
     while let Some((before, behind)) = rest.split_once("{{") {

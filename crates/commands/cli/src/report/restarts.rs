@@ -25,7 +25,7 @@ pub(super) fn others<'a>(exits: u64, reasons: impl Iterator<Item = &'a ExitReaso
 }
 
 /// The whole warning about a service in a single run.
-pub(super) fn of_run(ServiceRestarts { service, exits, reasons }: &ServiceRestarts) -> String {
+pub fn of_run(ServiceRestarts { service, exits, reasons }: &ServiceRestarts) -> String {
     let listed = reasons.iter().map(|it| reason(it, "")).chain(others(*exits, reasons.iter()));
     format!("{}. It {}", summary(service, *exits, ""), listed.collect::<Vec<_>>().join("; "))
 }

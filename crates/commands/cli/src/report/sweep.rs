@@ -1,6 +1,6 @@
 //! Reports of parameter sweeps: tables, charts, and an HTML page with both.
 
-pub(crate) mod application;
+pub mod application;
 pub mod charts;
 mod conditions;
 pub mod figures;

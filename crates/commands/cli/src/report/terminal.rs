@@ -68,17 +68,17 @@ impl TextFormat {
 
 /// Builds a text from headings, labelled rows and tables.
 #[derive(Debug)]
-pub(crate) struct TextReport {
+pub struct TextReport {
     format: TextFormat,
     text: String,
 }
 
 impl TextReport {
-    pub(crate) fn new(format: TextFormat) -> Self {
+    pub fn new(format: TextFormat) -> Self {
         Self { format, text: String::new() }
     }
 
-    pub(crate) fn into_text(self) -> String {
+    pub fn into_text(self) -> String {
         self.text
     }
 
@@ -97,7 +97,7 @@ impl TextReport {
     }
 
     /// Adds a heading, after an empty line unless it comes first.
-    pub(crate) fn heading(&mut self, text: &str) {
+    pub fn heading(&mut self, text: &str) {
         if !self.text.is_empty() {
             self.text.push('\n');
         }
@@ -105,7 +105,7 @@ impl TextReport {
     }
 
     /// Adds a line without a label. A long line is wrapped.
-    pub(crate) fn line(&mut self, style: TextStyle, text: &str) {
+    pub fn line(&mut self, style: TextStyle, text: &str) {
         for line in wrapped(text, self.format.width) {
             self.text.push_str(&self.format.paint(style, &line));
             self.text.push('\n');
@@ -120,7 +120,7 @@ impl TextReport {
     }
 
     /// Adds a line that is already laid out.
-    pub(crate) fn raw(&mut self, line: &str) {
+    pub fn raw(&mut self, line: &str) {
         self.text.push_str(line.trim_end());
         self.text.push('\n');
     }
@@ -132,12 +132,12 @@ impl TextReport {
     }
 
     /// Adds a labelled row.
-    pub(crate) fn row(&mut self, label: &str, text: &str) {
+    pub fn row(&mut self, label: &str, text: &str) {
         self.row_in(TextStyle::Plain, label, text);
     }
 
     /// Adds a labelled row in a style, unless its text is empty.
-    pub(crate) fn row_in(&mut self, style: TextStyle, label: &str, text: &str) {
+    pub fn row_in(&mut self, style: TextStyle, label: &str, text: &str) {
         // A label that is too long for its column pushes its text to the right.
         let width = self.format.width.saturating_sub(TEXT_COLUMN.max(label.chars().count() + 3));
         for (n, line) in wrapped(text, width).iter().enumerate() {
@@ -153,7 +153,7 @@ impl TextReport {
     }
 
     /// Adds a labelled table. If there is no room for it beside the label, it goes below.
-    pub(crate) fn table(&mut self, label: &str, table: &Table) {
+    pub fn table(&mut self, label: &str, table: &Table) {
         if table.least_width() > self.room() {
             if !label.is_empty() {
                 self.row_raw(label, "");
@@ -166,7 +166,7 @@ impl TextReport {
     }
 
     /// Adds a table that has nearly the whole width.
-    pub(crate) fn indented(&mut self, table: &Table) {
+    pub fn indented(&mut self, table: &Table) {
         for line in table.lines(self.format, self.format.width - TABLE_INDENT.len()) {
             self.raw(&format!("{TABLE_INDENT}{line}"));
         }
@@ -216,7 +216,7 @@ impl TextReport {
 
 /// Rows under one header. Each column is as wide as its widest cell.
 #[derive(Debug, Default)]
-pub(crate) struct Table {
+pub struct Table {
     pub(super) header: Vec<String>,
     /// Whether each column is aligned to the left.
     pub(super) left: Vec<bool>,
@@ -225,7 +225,7 @@ pub(crate) struct Table {
 
 impl Table {
     /// Creates a table with these columns. A leading `<` in a name aligns the column to the left.
-    pub(crate) fn new(columns: &[impl AsRef<str>]) -> Self {
+    pub fn new(columns: &[impl AsRef<str>]) -> Self {
         let names = || columns.iter().map(AsRef::as_ref);
         Self {
             header: names().map(|name| name.trim_start_matches('<').to_owned()).collect(),
@@ -234,7 +234,7 @@ impl Table {
         }
     }
 
-    pub(crate) fn row(&mut self, style: TextStyle, cells: Vec<String>) {
+    pub fn row(&mut self, style: TextStyle, cells: Vec<String>) {
         self.rows.push((style, cells.iter().map(|cell| visible(cell).into_owned()).collect()));
     }
 
@@ -253,7 +253,7 @@ impl Table {
         sum_of(&self.widest()) <= room
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.rows.is_empty()
     }
 
@@ -422,7 +422,7 @@ pub(crate) fn without_middle(text: &str, most: usize) -> String {
 
 /// Removes escape sequences, such as those with which a program has coloured its output, and ASCII control characters
 /// other than white space.
-pub(crate) fn without_colours(text: &str) -> String {
+pub fn without_colours(text: &str) -> String {
     anstream::adapter::strip_str(text).to_string()
 }
 
@@ -452,7 +452,7 @@ pub fn share(part: u64, whole: u64) -> String {
 }
 
 /// Formats an amount of memory in a fitting unit.
-pub(crate) fn bytes(bytes: u64) -> String {
+pub fn bytes(bytes: u64) -> String {
     match bytes {
         0..1_048_576 => format!("{} KiB", bytes.div_ceil(1 << 10)),
         1_048_576..1_073_741_824 => format!("{} MiB", bytes.div_ceil(1 << 20)),

@@ -1,97 +1,80 @@
-//! Completes the design of a sweep over an application: its variables, and its default axes.
+//! What the design of a sweep stores of an application, whose variables and conditions can vary besides settings.
 
-use std::collections::BTreeSet;
-use std::sync::atomic::AtomicBool;
+use std::collections::BTreeMap;
 
-use serde_json::Value;
+use seedstorm_campaign::slot::{General, Slot};
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
 
-use super::axis::{self, Axis};
-use super::design::Design;
-use crate::settings::{PlainFault, REPAIR};
-use seedstorm_base::rng::Seed;
-use seedstorm_campaign::application_grid::{
-    ApplicationGrid, Point, condition, dependencies, is_variable, known_variables, spelled,
-};
-use seedstorm_campaign::campaign::Job;
-use seedstorm_campaign::runner::{RunOptions, Runner};
-use seedstorm_kernel::scenario::ScenarioError;
+/// The fields of a scenario. An axis whose path begins with one of them varies a setting.
+pub const FIELDS: &str = "about boot broke_in budget bug checks clock disk expect explore failure faults max_repeats \
+    max_seeds network never node nodes on_violation outside pairwise params params_of protocol run_for settle \
+    settle_delay sometimes workload";
 
-/// The conditions that each dependency gets by default, with their values.
-const DEFAULT_AXES: [(&str, [&str; 4]); 2] =
-    [("latency", ["0ms", "10ms", "50ms", "200ms"]), ("outage", ["0s", "1s", "5s", "30s"])];
+/// The settings at one point of an axis, by their paths.
+pub type Point = Map<String, Value>;
 
-/// Why an application may have no traffic, and what to do about it.
-pub(crate) const NO_TRAFFIC: &str = "no service got a request from another machine; give a test command or a load \
-    generator after `--`, and if that starts the server itself, start the server with --start instead";
+/// What the sweep of an application needs besides its scenario and its axes.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct ApplicationGrid {
+    /// Whether each axis varies alone, while the others stay at their first point. The faults of the scenario are then
+    /// left out.
+    pub one_at_a_time: bool,
+    /// The scenario for each combination of the values of variables.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub variants: Vec<(BTreeMap<String, String>, Value)>,
+}
 
-impl Design {
-    /// Makes the sweep measure the traffic, if its scenario is an application. `load` reads that scenario again.
-    pub(crate) fn measure_traffic(
-        &mut self,
-        load: &dyn Fn() -> Result<Value, ScenarioError>,
-    ) -> Result<(), ScenarioError> {
-        let paths = self.vary.iter().flat_map(Axis::paths).filter(|path| is_variable(path));
-        let like_faults: Vec<(&str, PlainFault)> =
-            paths.filter_map(|it| Some((it, PlainFault::meant_by(it)?))).collect();
-        let first: Vec<&Point> = self.vary.iter().map(|axis| &axis.points[0].set).collect();
-        let has_repair = self.vary.iter().flat_map(Axis::paths).any(|path| path == REPAIR);
-        let variables =
-            if like_faults.is_empty() && !has_repair { BTreeSet::new() } else { known_variables(&first, load)? };
-        // Variables are usually written in capitals.
-        let is_misspelt = |(name, fault): &&(&str, PlainFault)| {
-            *name != fault.name() && *name == name.to_lowercase() && !variables.contains(*name)
-        };
-        if let Some((name, fault)) = like_faults.iter().find(is_misspelt) {
-            let message =
-                format!("--vary {name}: the application has no such variable; did you mean {}?", fault.name());
-            return Err(ScenarioError::new("", message));
-        }
-        self.name_faults(&variables)?;
-        let own = |point: &axis::Point| {
-            let mut own = point.set.clone();
-            own.retain(|path, _| PlainFault::named(path).is_none() && path != REPAIR || variables.contains(path));
-            own
-        };
-        let points: Vec<Vec<Point>> = self.vary.iter().map(|axis| axis.points.iter().map(own).collect()).collect();
-        let axes: Vec<Vec<&Point>> = points.iter().map(|points| points.iter().collect()).collect();
-        self.application = ApplicationGrid::of(&self.scenario, &axes, load)?;
-        // A list such as `0,50ms` gets its unit.
-        for axis in self.vary.iter_mut().filter(|_| self.application.is_some()) {
-            if let Some((_, field)) = condition(&axis.name)
-                && axis.is_one_setting()
-            {
-                *axis =
-                    Axis::over(&axis.name, axis.points.iter().map(|it| spelled(field, &it.set[&axis.name])).collect());
-            }
-        }
-        Ok(())
+#[must_use]
+pub fn is_field(word: &str) -> bool {
+    FIELDS.split(' ').any(|field| field == word)
+}
+
+/// Whether a path is the name of a variable.
+#[must_use]
+pub fn is_variable(path: &str) -> bool {
+    !is_field(path) && path.chars().all(|it| it.is_ascii_alphanumeric() || it == '_')
+}
+
+impl ApplicationGrid {
+    /// Whether an axis sets a variable of this name.
+    #[must_use]
+    pub fn has_variable(&self, name: &str) -> bool {
+        self.variants.iter().any(|(variables, _)| variables.contains_key(name))
+    }
+}
+
+/// Gives the axes of an application their meaning.
+pub trait Applications: Sync {
+    /// Whether a scenario is an application whose traffic a sweep measures.
+    fn is_application(&self, _scenario: &Value) -> bool {
+        false
     }
 
-    /// Lets the conditions that [`vary_dependencies`](Self::vary_dependencies) adds vary one at a time.
-    pub(crate) fn vary_one_at_a_time(&mut self) {
-        self.application.iter_mut().for_each(|grid| grid.one_at_a_time = true);
+    /// Splits the path of a condition into its service or link, and its field.
+    fn condition<'a>(&self, _path: &'a str) -> Option<(&'a str, &'a str)> {
+        None
     }
 
-    /// Runs the application once, and adds axes for each service that it depends on.
-    pub(crate) fn vary_dependencies(
-        &mut self,
-        runners: &[&dyn Runner],
-        stop: &AtomicBool,
-    ) -> Result<(), ScenarioError> {
-        let job = Job::new(runners, self.scenario(0)?)?;
-        let (_, result) = job.draw(Seed(0))?.run(RunOptions { stop: Some(stop), ..RunOptions::default() })?;
-        let constants = self.vary.len();
-        for service in result.outcome.wire.as_deref().map(dependencies).unwrap_or_default() {
-            for (field, values) in DEFAULT_AXES {
-                self.vary.push(Axis::over(&format!("{service}.{field}"), values.map(Value::from).into()));
-            }
-        }
-        if self.vary.len() > constants {
-            return Ok(());
-        }
-        let mut why = result.outcome.obstacles.clone();
-        why.extend(result.outcome.failure().map(|failure| format!("without any fault, {}", failure.evidence.kind)));
-        let why = if why.is_empty() { NO_TRAFFIC.to_owned() } else { why.join("; ") };
-        Err(ScenarioError::new("", format!("there is nothing to measure: {why}")))
+    /// The scenario with the variables and the conditions among these settings.
+    fn scenario(&self, _grid: &ApplicationGrid, base: &Value, _settings: &[(&String, &Value)]) -> Value {
+        base.clone()
     }
+}
+
+impl Applications for General {}
+
+pub static APPLICATIONS: Slot<dyn Applications> = Slot::new(&General);
+
+/// The service or link and the field of a path such as `db.latency`.
+#[must_use]
+pub fn condition(path: &str) -> Option<(&str, &str)> {
+    APPLICATIONS.get().condition(path)
+}
+
+/// Whether a path is that of a condition or a variable, and not of a setting.
+#[must_use]
+pub fn is_own_path(path: &str) -> bool {
+    is_variable(path) || condition(path).is_some()
 }

@@ -3,10 +3,10 @@
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
+use super::application::is_variable;
 use crate::settings::{NEVER, PlainFault, fault_kind, is_never, parse_value, text_of};
 use seedstorm_base::rng::Ratio;
 use seedstorm_base::time::{Span, decimal};
-use seedstorm_campaign::application_grid::is_variable;
 
 /// An axis of a grid.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -115,7 +115,7 @@ impl Axis {
     }
 
     /// Returns whether it changes only the setting that it is named after.
-    pub(crate) fn is_one_setting(&self) -> bool {
+    pub fn is_one_setting(&self) -> bool {
         self.points.iter().all(|point| point.set.len() == 1 && point.set.contains_key(&self.name))
     }
 

@@ -285,7 +285,7 @@ fn down(figure: &Figure) -> Option<f64> {
 
 #[cfg(test)]
 mod tests {
-    use seedstorm_campaign::application_grid::ApplicationGrid;
+    use crate::sweep::application::ApplicationGrid;
     use serde_json::json;
 
     use super::*;

@@ -3,18 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use seedstorm_campaign::runner::PROGRAM;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
+use super::application::{APPLICATIONS, ApplicationGrid, is_own_path};
 use super::axis::{Axis, Point};
 use super::calm;
 use super::chart_spec::{ChartSpec, Kind};
 use super::precision::PrecisionTarget;
 use super::sample::{VIOLATIONS, Wanted, metric_of};
 use crate::settings::{self, Changes, Crashes, KnownPaths, REPAIR};
-use seedstorm_application::spec::PROTOCOL;
 use seedstorm_base::json;
-use seedstorm_campaign::application_grid::{ApplicationGrid, is_application, is_own_path};
 use seedstorm_campaign::campaign::Job;
 use seedstorm_campaign::runner::Runner;
 use seedstorm_campaign::shipped;
@@ -102,7 +102,7 @@ impl Design {
     }
 
     /// As [`load`](Self::load), with the services of `--only`. `note` gets the notes about a Compose file.
-    pub(crate) fn load_only(
+    pub fn load_only(
         path: &Path,
         overrides: SweepOverrides,
         only: &[String],
@@ -139,7 +139,7 @@ impl Design {
     }
 
     /// Applies the settings from the command line.
-    pub(crate) fn overridden(self, overrides: SweepOverrides) -> Result<Self, ScenarioError> {
+    pub fn overridden(self, overrides: SweepOverrides) -> Result<Self, ScenarioError> {
         let mut design = self;
         let SweepOverrides { vary, seeds, from, precision, metrics, bug } = overrides;
         for (n, axis) in vary.iter().enumerate() {
@@ -169,13 +169,13 @@ impl Design {
         }
         design.exempt_from_swarm();
         // The variables of an application are known only when its traffic is measured.
-        if !is_application(&design.scenario) {
+        if !APPLICATIONS.get().is_application(&design.scenario) {
             design.name_faults(&BTreeSet::new())?;
         }
         Ok(design)
     }
 
-    pub(crate) fn from_scenario(scenario: &Value) -> Self {
+    pub fn from_scenario(scenario: &Value) -> Self {
         Self {
             about: String::new(),
             scenario: scenario.clone(),
@@ -183,7 +183,7 @@ impl Design {
             independent_crashes: false,
             crashes_grow_with_nodes: false,
             vary: Vec::new(),
-            seeds: [0, if is_application(scenario) { APPLICATION_SEEDS } else { SEEDS }],
+            seeds: [0, if APPLICATIONS.get().is_application(scenario) { APPLICATION_SEEDS } else { SEEDS }],
             application: None,
             precision: None,
             metrics: Vec::new(),
@@ -215,7 +215,7 @@ impl Design {
     pub fn with<'a>(&self, settings: impl Iterator<Item = &'a Map<String, Value>>) -> Result<Document, ScenarioError> {
         let (mut scenario, _) = self.changed(settings.flatten().collect())?;
         // An anchored fault may never begin, so the rate of faults would not be the stated one.
-        if scenario["protocol"] == PROTOCOL
+        if scenario["protocol"] == PROGRAM
             && let Some(faults) = scenario.get_mut("faults").and_then(Value::as_object_mut)
         {
             faults.entry("anchored").or_insert("0%".into());
@@ -227,7 +227,7 @@ impl Design {
     pub(super) fn changed(&self, all: Vec<(&String, &Value)>) -> Result<(Value, Vec<String>), ScenarioError> {
         let (of_application, settings): (Vec<_>, Vec<_>) = all.into_iter().partition(|(path, _)| self.is_own(path));
         let mut scenario = match &self.application {
-            Some(grid) => grid.scenario(&self.scenario, &of_application),
+            Some(grid) => APPLICATIONS.get().scenario(grid, &self.scenario, &of_application),
             None => self.base(&settings).clone(),
         };
         let (named, settings): (Vec<_>, Vec<_>) =

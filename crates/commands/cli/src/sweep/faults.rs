@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use seedstorm_campaign::runner::PROGRAM;
 use serde_json::{Value, json};
 
 use super::axis::Axis;
 use super::design::Design;
 use crate::settings::{self, PlainFault};
-use seedstorm_application::spec::PROTOCOL;
 use seedstorm_base::json;
 use seedstorm_base::time::Span;
 use seedstorm_kernel::scenario::setting::{get, set};
@@ -24,7 +24,7 @@ const NO_CONGESTION_CONTROL: &str = "TCP has no congestion control in this simul
 impl Design {
     /// Turns the axes that have the name of a fault into axes of that fault, unless an application has a variable of
     /// that name.
-    pub(super) fn name_faults(&mut self, variables: &BTreeSet<String>) -> Result<(), ScenarioError> {
+    pub fn name_faults(&mut self, variables: &BTreeSet<String>) -> Result<(), ScenarioError> {
         for axis in self.vary.iter_mut().filter(|axis| axis.is_one_setting()) {
             match PlainFault::named(&axis.name).filter(|_| !variables.contains(&axis.name)) {
                 Some(fault) => *axis = axis.as_fault(fault).map_err(|why| ScenarioError::new("", why))?,
@@ -178,7 +178,7 @@ impl Design {
     /// Returns what the figures leave out, if an axis changes the packet loss between programs.
     pub(crate) fn tcp_note(&self) -> Option<&'static str> {
         let is_loss = |path: &str| settings::path_of(path).rsplit('.').take(2).any(|field| field == "loss");
-        let has_programs = self.application.is_some() || self.scenario["protocol"] == PROTOCOL;
+        let has_programs = self.application.is_some() || self.scenario["protocol"] == PROGRAM;
         (has_programs && self.vary.iter().flat_map(Axis::paths).any(is_loss)).then_some(NO_CONGESTION_CONTROL)
     }
 

@@ -6,7 +6,7 @@ use super::design::Design;
 
 impl Design {
     /// Returns whether this is the default sweep of an application, in which all axes vary in turn.
-    pub(crate) fn is_one_at_a_time(&self) -> bool {
+    pub fn is_one_at_a_time(&self) -> bool {
         self.application.as_ref().is_some_and(|grid| grid.one_at_a_time)
     }
 

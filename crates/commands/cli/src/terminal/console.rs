@@ -19,7 +19,7 @@ use crate::report::terminal::{TextStyle, visible, visible_json};
 
 /// Standard output and standard error, with the rules for what goes where.
 #[derive(Debug)]
-pub(crate) struct Console {
+pub struct Console {
     /// Whether standard output gets one JSON document instead of text.
     json: bool,
     /// Whether text reports go to standard error, because standard output gets a trace.
@@ -29,11 +29,11 @@ pub(crate) struct Console {
     /// Receives everything instead of both streams.
     captured: Option<RefCell<String>>,
     /// The exit code of the command of `--exec`, with which the program then exits too.
-    pub(crate) exit_code_of_command: Option<u8>,
+    pub exit_code_of_command: Option<u8>,
 }
 
 impl Console {
-    pub(crate) fn new(json: bool) -> Self {
+    pub fn new(json: bool) -> Self {
         Self { json, text_on_stderr: false, failed: None, captured: None, exit_code_of_command: None }
     }
 
@@ -63,12 +63,12 @@ impl Console {
     }
 
     /// Whether the report is printed as JSON.
-    pub(crate) fn is_json(&self) -> bool {
+    pub fn is_json(&self) -> bool {
         self.json
     }
 
     /// The layout of text reports.
-    pub(crate) fn format(&self) -> TextFormat {
+    pub fn format(&self) -> TextFormat {
         if self.text_on_stderr { format_of(&io::stderr()) } else { format_of(&io::stdout()) }
     }
 
@@ -78,7 +78,7 @@ impl Console {
     }
 
     /// Prints a part of the text report. Does nothing if the report is printed as JSON.
-    pub(crate) fn print(&mut self, text: &str) {
+    pub fn print(&mut self, text: &str) {
         if self.json {
             return;
         }
@@ -90,7 +90,7 @@ impl Console {
     }
 
     /// Writes a text to standard error, unchanged.
-    pub(crate) fn print_stderr(&self, text: &str) {
+    pub fn print_stderr(&self, text: &str) {
         if let Some(captured) = &self.captured {
             captured.borrow_mut().push_str(text);
             return;
@@ -99,12 +99,12 @@ impl Console {
     }
 
     /// Prints the JSON document.
-    pub(crate) fn print_json(&mut self, document: &impl Serialize) {
+    pub fn print_json(&mut self, document: &impl Serialize) {
         self.write_stdout(&visible_json(json::text(document)));
     }
 
     /// Writes a text to standard output, unchanged. Does nothing after the first error, such as a closed pipe.
-    pub(crate) fn write_stdout(&mut self, text: &str) {
+    pub fn write_stdout(&mut self, text: &str) {
         if let Some(captured) = &self.captured {
             captured.borrow_mut().push_str(text);
             return;
@@ -117,19 +117,19 @@ impl Console {
     }
 
     /// Prints a note to standard error.
-    pub(crate) fn print_note(&self, text: &str) {
+    pub fn print_note(&self, text: &str) {
         let format = format_of(&io::stderr());
         self.print_stderr(&format!("{} {}\n", format.paint(TextStyle::Warning, "note:"), visible(text)));
     }
 
     /// Prints a warning to standard error.
-    pub(crate) fn print_warning(&self, text: &str) {
+    pub fn print_warning(&self, text: &str) {
         let format = format_of(&io::stderr());
         self.print_stderr(&format!("{} {}\n", format.paint(TextStyle::Warning, "warning:"), visible(text)));
     }
 
     /// Prints an error, and returns its exit code.
-    pub(crate) fn print_error(&mut self, error: &CliError) -> Exit {
+    pub fn print_error(&mut self, error: &CliError) -> Exit {
         let format = format_of(&io::stderr());
         for message in [&error.message].into_iter().chain(&error.further) {
             let lines: Vec<_> = message.split(LINE_BREAK).map(visible).collect();

@@ -11,29 +11,29 @@ use seedstorm_kernel::scenario::ScenarioError;
 
 /// An error that ends a command. The message is printed after "error: ".
 #[derive(Debug)]
-pub(crate) struct CliError {
-    pub(crate) exit: Exit,
-    pub(crate) message: String,
-    pub(crate) origin: ErrorLocation,
+pub struct CliError {
+    pub exit: Exit,
+    pub message: String,
+    pub origin: ErrorLocation,
     /// Other errors in the same input.
-    pub(crate) further: Vec<String>,
+    pub further: Vec<String>,
 }
 
 /// The place in a file that an error is about.
 #[derive(Debug)]
-pub(crate) enum ErrorLocation {
+pub enum ErrorLocation {
     Elsewhere,
     Scenario(Box<ScenarioError>),
     History(String, Box<ReadError>),
 }
 
 impl CliError {
-    pub(crate) fn new(exit: Exit, message: impl Into<String>) -> Self {
+    pub fn new(exit: Exit, message: impl Into<String>) -> Self {
         Self { exit, message: message.into(), origin: ErrorLocation::Elsewhere, further: Vec::new() }
     }
 
     /// Invalid input.
-    pub(crate) fn input(message: impl Into<String>) -> Self {
+    pub fn input(message: impl Into<String>) -> Self {
         Self::new(Exit::Input, message)
     }
 
@@ -66,7 +66,7 @@ impl CliError {
     }
 
     /// A file that cannot be written.
-    pub(crate) fn unwritable(path: &Path, error: &io::Error) -> Self {
+    pub fn unwritable(path: &Path, error: &io::Error) -> Self {
         // An error with an inner error names the temporary file, which means nothing to the user.
         let why = error.get_ref().map_or_else(|| error.to_string(), |_| error.kind().to_string());
         Self::input(format!("{}: cannot be written: {why}", path.display()))

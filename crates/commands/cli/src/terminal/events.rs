@@ -2,46 +2,41 @@
 
 use std::path::Path;
 
-use seedstorm_application::roles;
-use seedstorm_base::digits::plural;
-use seedstorm_campaign::calls::{self, Certainty, Dismissal, Progress};
-use seedstorm_campaign::campaign::call_summary::FindingGroup;
 use seedstorm_campaign::campaign::{Artifacts, Finding, ScenarioResults};
 use seedstorm_campaign::shrink::ShrinkListener;
 use seedstorm_kernel::activity::SlowRun;
-use seedstorm_kernel::scenario::{Document, Scenario};
 use seedstorm_model::label::Label;
-use seedstorm_oracle::results::CallResults;
 
 use super::heartbeat;
 use super::shell::{command, quote};
-use crate::report::campaign::builder::calls::{why_no_point, workload_text};
 use crate::report::terminal::{clipped, without_colours};
 
 /// What a campaign is doing. Places are counted from 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Activity {
-    TrialRun,
+pub enum Activity {
     Seeds,
-    Recording,
-    Rechecking { seeds: usize },
-    RunningWithoutFaults,
-    TryingTimings,
-    Explaining { place: usize, count: usize },
-    Shrinking { place: usize, count: usize },
+    /// Other work, which this text shows in place of the runs.
+    InsteadOfRuns(&'static str),
+    /// Other work, which this text shows after the number of runs.
+    AfterRuns(&'static str),
+    Rechecking {
+        seeds: usize,
+    },
+
+    Explaining {
+        place: usize,
+        count: usize,
+    },
+    Shrinking {
+        place: usize,
+        count: usize,
+    },
 }
 
 #[derive(Clone, Copy)]
-pub(crate) enum Event<'a> {
+pub enum Event<'a> {
     Began(Activity),
-    TrialRunEnded {
-        stated: &'a Document,
-        completed: &'a Scenario,
-    },
-    /// This preset of faults has no effect on a suite.
-    NoServiceToStrike {
-        level: &'a str,
-    },
+
     RunFinished {
         has_failed: bool,
     },
@@ -53,17 +48,12 @@ pub(crate) enum Event<'a> {
         finding: &'a Finding,
         kept: Option<&'a Artifacts>,
     },
-    /// The planner has something to tell.
-    Search(&'a calls::Event),
-    NoTestPassed,
-    NoCallToBreak(&'a CallResults),
-    CallsBroken(Progress),
-    /// The results of earlier commands cannot be read or saved, for this reason.
-    NoHistory(&'a str),
+
     /// The findings are saved, but not yet explained or shrunk.
     SearchEnded(&'a ScenarioResults),
     /// The reproducer of a warning cannot be written, for this reason.
     NotSaved(&'a str),
+
     ShrunkWithNote {
         path: &'a Path,
         note: &'a str,
@@ -82,34 +72,21 @@ pub(crate) enum Event<'a> {
 }
 
 /// Receives the events of all threads. It has no access to the campaign, so no result can depend on it.
-pub(crate) trait Listener: ShrinkListener + Sync {
+pub trait Listener: ShrinkListener + Sync {
     fn on(&self, event: Event<'_>);
 }
 
 impl Event<'_> {
-    /// The notes that the terminal prints for it.
-    pub(super) fn notes(self) -> Vec<String> {
-        match self {
-            Self::TrialRunEnded { stated, completed } => roles::notes(stated.value(), completed),
-            Self::NoServiceToStrike { level } => {
-                vec![format!(
-                    "--faults {level} finds no service that it can inject faults into, so the level is timing"
-                )]
-            }
-            Self::Search(calls::Event::Recorded(workload)) => vec![workload_text(*workload)],
-            Self::NoHistory(why) => vec![why.to_owned()],
-            Self::NotSaved(why) => vec![format!("no reproducer was written: {why}")],
-            Self::NoTestPassed => vec!["no call is broken, because no test is known to pass".to_owned()],
-            Self::NoCallToBreak(calls) => vec![format!("only timing is tested, because {}", why_no_point(calls))],
-            _ => Vec::new(),
-        }
+    /// The note that the terminal prints for it.
+    pub(super) fn note(self) -> Option<String> {
+        if let Self::NotSaved(why) = self { Some(format!("no reproducer was written: {why}")) } else { None }
     }
 
     /// The other lines that the terminal prints for it.
     pub(super) fn lines(self) -> Vec<String> {
         match self {
             Self::RunFailed { file, finding, kept } => vec![failed_run(file, finding, kept)],
-            Self::Search(event) => Vec::from_iter(line_of_search(event)),
+
             Self::ShrunkWithNote { path, note } => vec![format!("{}: {note}", path.display())],
             Self::NoTimeToShrink { first, count } => {
                 let remedy = format!("raise --shrink-time, or run {} {}", command("shrink"), quote(first));
@@ -129,37 +106,6 @@ impl Event<'_> {
             _ => Vec::new(),
         }
     }
-}
-
-fn line_of_search(event: &calls::Event) -> Option<String> {
-    Some(match event {
-        calls::Event::Found(finding, _) | calls::Event::Dismissed(finding, _) if finding.rule.is_noisy() => {
-            return None;
-        }
-        calls::Event::Recorded(_) => return None,
-        calls::Event::Found(finding, certainty) => {
-            let word = match certainty {
-                Certainty::Suspected => "found (unconfirmed)",
-                Certainty::Established if finding.rule.is_warning() => "warning",
-                Certainty::Established => "found",
-            };
-            let mut line = format!("{word}: {}", clipped(&FindingGroup(vec![finding]).headline(), 300));
-            line.extend(finding.reproducer.iter().map(|path| format!("; the reproducer so far is {path}")));
-            line
-        }
-        calls::Event::Dismissed(finding, why) => {
-            let why = match why {
-                Dismissal::Control => "a run without the fault fails too",
-                Dismissal::Confirmation => "a further run with the same fault does not show it",
-                Dismissal::LaterTests => "it does not show when the later tests are taken into account",
-            };
-            format!("dismissed: {}: {why}", FindingGroup(vec![finding]).title())
-        }
-        calls::Event::LastPassBegan(runs) => {
-            let runs = plural(*runs, "more thorough run");
-            format!("progress: the search is complete; while time remains, a last pass makes {runs}")
-        }
-    })
 }
 
 /// The line about a finding's first run. The report that follows has the details.

@@ -45,7 +45,7 @@ impl std::fmt::Debug for Task {
     }
 }
 
-pub(crate) fn print(line: &str) {
+pub fn print(line: &str) {
     // A closed pipe is not an error.
     let _ = io::stderr().write_all(format!("progress: {}\n", visible(line)).as_bytes());
 }
@@ -76,7 +76,7 @@ pub(crate) fn slow_run() -> Option<String> {
     activity::slowest().as_ref().map(describe)
 }
 
-pub(crate) fn describe(SlowRun { at, busiest, .. }: &SlowRun) -> String {
+pub fn describe(SlowRun { at, busiest, .. }: &SlowRun) -> String {
     let busiest = busiest.as_ref().map(|BusyProgram { program, host, call }| {
         let does = call.as_ref().map_or_else(|| "computes".to_owned(), |call| format!("calls {call}"));
         format!(", where the busiest program is {program} on {host}, which mostly {does}")

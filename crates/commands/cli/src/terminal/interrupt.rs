@@ -60,13 +60,13 @@ static CTRL_C: std::sync::OnceLock<[signal_hook::SigId; 2]> = std::sync::OnceLoc
 
 /// Ignores Ctrl-C from now on, because it is meant for a child process.
 #[cfg(target_os = "linux")]
-pub(crate) fn leave_ctrl_c_to_child() {
+pub fn leave_ctrl_c_to_child() {
     IS_UNPOLLED.store(false, Ordering::Relaxed);
     CTRL_C.get().into_iter().flatten().for_each(|&handler| _ = signal_hook::low_level::unregister(handler));
 }
 
 /// From now on, Ctrl-C only sets the flag that is returned. If that is still set at the next one, the program ends.
-pub(crate) fn redirect_ctrl_c() -> Arc<AtomicBool> {
+pub fn redirect_ctrl_c() -> Arc<AtomicBool> {
     let flag = Arc::new(AtomicBool::new(false));
     #[cfg(target_os = "linux")]
     if CTRL_C.get().is_some() {
@@ -98,7 +98,7 @@ fn install_handlers() {
 }
 
 /// The flag that a signal sets. The caller must check it until the command ends.
-pub(crate) fn stop_flag() -> &'static AtomicBool {
+pub fn stop_flag() -> &'static AtomicBool {
     IS_UNPOLLED.store(false, Ordering::Relaxed);
     &STOP
 }

@@ -60,7 +60,7 @@ pub(crate) fn hold(runner: &dyn Runner) -> Guard {
 }
 
 /// Where the output file with this final path is written and read for now.
-pub(crate) fn place(path: &Path) -> PathBuf {
+pub fn place(path: &Path) -> PathBuf {
     static NEXT: AtomicU64 = AtomicU64::new(0);
     let mut all = commands();
     let Some(own) = all.iter_mut().find(|it| it.is_of_this_thread()) else { return path.to_owned() };

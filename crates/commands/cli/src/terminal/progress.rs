@@ -13,13 +13,12 @@ use super::heartbeat::{self, Task};
 use crate::report::TextFormat;
 use crate::report::campaign::{ScenarioReport, text};
 use crate::report::terminal::{count, plural, visible};
-use seedstorm_campaign::calls;
 use seedstorm_campaign::campaign::ProgressListener;
 use seedstorm_campaign::shrink;
 
 /// A bar over all runs of a campaign, with the number of failures.
 #[derive(Debug)]
-pub(crate) struct Progress {
+pub struct Progress {
     bar: ProgressBar,
     failed: AtomicU64,
     /// If shrinking is reported in lines of standard error: when the last one was printed.
@@ -53,7 +52,7 @@ fn describe(bar: &ProgressBar) -> String {
 
 impl Progress {
     /// Creates a bar over this number of runs, or a spinner if the number is unknown.
-    pub(crate) fn over(runs: Option<u64>) -> Self {
+    pub fn over(runs: Option<u64>) -> Self {
         let bar = match runs {
             _ if !std::io::stderr().is_terminal() => ProgressBar::hidden(),
             Some(runs) => ProgressBar::new(runs),
@@ -91,13 +90,13 @@ impl Progress {
     }
 
     /// Prints a line to standard error, above the bar.
-    pub(crate) fn print_line(&self, line: &str) {
+    pub fn print_line(&self, line: &str) {
         // A closed pipe is not an error.
         let _ = self.with_bar_hidden(|| std::io::stderr().write_all(format!("{}\n", visible(line)).as_bytes()));
     }
 
     /// Shows a text in place of the runs, or with `None` the runs again.
-    pub(crate) fn show_text(&self, text: Option<String>) {
+    pub fn show_text(&self, text: Option<String>) {
         let of_runs = if self.bar.length().is_some() { BAR_TEMPLATE } else { SPINNER_TEMPLATE };
         self.bar.set_style(style(if text.is_some() { "{spinner} {wide_msg}" } else { of_runs }));
         self.bar.set_message(text.unwrap_or_default());
@@ -111,19 +110,17 @@ impl Progress {
             self.bar.reset_eta();
             self.show_text(None);
         }
-        let mut replace_runs = |text: &str| {
-            *of_seeds = Some((self.bar.position(), self.bar.length()));
-            self.show_text(Some(text.to_owned()));
-        };
         match activity {
-            Activity::TrialRun => replace_runs("making a trial run without faults"),
-            Activity::Recording => replace_runs("recording the calls in a run without faults"),
+            Activity::InsteadOfRuns(text) => {
+                *of_seeds = Some((self.bar.position(), self.bar.length()));
+                self.show_text(Some(text.to_owned()));
+            }
+            Activity::AfterRuns(text) => self.show_activity(&format!("; {text}")),
             Activity::Seeds => self.show_activity(""),
             Activity::Rechecking { seeds } => {
                 self.show_activity(&format!("; repeating {} in another process", plural(seeds as u64, "seed")));
             }
-            Activity::RunningWithoutFaults => self.show_activity("; running the tests without faults"),
-            Activity::TryingTimings => self.show_activity("; running the tests with other timings"),
+
             Activity::Explaining { place, count } => {
                 self.show_activity(&format!("; explaining finding {} of {count}", place + 1));
             }
@@ -133,12 +130,15 @@ impl Progress {
         }
     }
 
-    /// Shows how many of the runs with a broken call have been made.
-    fn show_attempts(&self, done: u64, all: u64) {
+    /// Shows that this many of all runs of another kind are made, and says so in a text.
+    pub fn show_other_runs(&self, done: u64, all: u64, text: String) {
         self.bar.set_style(style("{bar:30} {msg}, {eta} left"));
-        self.bar.set_length(all);
-        self.bar.set_position(done);
-        self.bar.set_message(format!("breaking calls: {} of {}", count(done), plural(all, "run")));
+        self.show_share(done, all, text);
+    }
+
+    /// Prints a note to standard error, above the bar.
+    pub fn print_note(&self, note: &str) {
+        self.with_bar_hidden(|| Console::new(false).print_note(note));
     }
 
     /// Shows that this much of all work is done, and says so in a text.
@@ -169,7 +169,7 @@ impl Progress {
         self.bar.set_message(failed + activity);
     }
 
-    pub(crate) fn finish(&self) {
+    pub fn finish(&self) {
         self.bar.finish_and_clear();
     }
 }
@@ -190,19 +190,7 @@ impl Listener for Progress {
             Event::Began(activity) => self.begin(activity),
             Event::RunFinished { has_failed } => ProgressListener::run_finished(self, has_failed),
             Event::SeedsSkipped(runs) => self.bar.inc(runs),
-            Event::CallsBroken(calls::Progress { is_recording: true, made, .. }) => {
-                self.bar.set_style(style("{spinner} {msg}"));
-                self.bar.set_message(format!("recording the tests; {} with a broken call", plural(made, "run")));
-            }
-            Event::CallsBroken(calls::Progress { left: 0, pairs_left: left @ 1.., .. }) => {
-                self.bar.set_style(style("{spinner} {msg}"));
-                self.bar.set_message(format!("racing requests: {} left", plural(left, "pair")));
-            }
-            Event::CallsBroken(calls::Progress { left: 0, left_in_last_pass: left @ 1.., .. }) => {
-                self.bar.set_style(style("{spinner} {msg}"));
-                self.bar.set_message(format!("breaking calls: {} left in the last pass", plural(left, "run")));
-            }
-            Event::CallsBroken(progress) => self.show_attempts(progress.made, progress.planned),
+
             // A test shows its findings before they are shrunk. Its harness holds back what `eprintln!` prints.
             Event::SearchEnded(results) if self.last_line.is_some() && !results.tally.findings.is_empty() => {
                 let summary = text::early_summary(&ScenarioReport::of(results), TextFormat::PLAIN);
@@ -211,9 +199,7 @@ impl Listener for Progress {
             Event::SearchEnded(_) | Event::Ended { .. } => self.begin(Activity::Seeds),
             _ => {}
         }
-        for note in event.notes() {
-            self.with_bar_hidden(|| Console::new(false).print_note(&note));
-        }
+        event.note().inspect(|note| self.print_note(note));
         event.lines().iter().for_each(|line| self.print_line(line));
     }
 }

@@ -4,7 +4,7 @@ use super::test_process;
 
 /// The command with these arguments, as the user can copy it: with the program's name as it was called, or with the
 /// test that is running.
-pub(crate) fn command(arguments: &str) -> String {
+pub fn command(arguments: &str) -> String {
     let variable = || format!("{}={}", test_process::VARIABLE, quote(arguments));
     if let Some(test) = test_process::running_test() {
         let package = std::env::var("CARGO_PKG_NAME").map_or_else(|_| String::new(), |name| format!(" -p {name}"));
@@ -16,7 +16,7 @@ pub(crate) fn command(arguments: &str) -> String {
 }
 
 /// Quotes a word if a shell would not read it as one word.
-pub(crate) fn quote(word: &str) -> String {
+pub fn quote(word: &str) -> String {
     let plain = |c: char| c.is_alphanumeric() || "/._-+=:,@%".contains(c);
     if !word.is_empty() && word.chars().all(plain) {
         return word.to_owned();

@@ -14,14 +14,14 @@ const INTERVAL: Duration = Duration::from_millis(120);
 
 /// Shows a task on standard error until it is dropped. It has no access to the run, so it cannot influence it.
 #[derive(Debug)]
-pub(crate) struct Spinner {
+pub struct Spinner {
     bar: ProgressBar,
     ticker: Option<Ticker>,
     _task: Task,
 }
 
 impl Spinner {
-    pub(crate) fn start(text: &str) -> Self {
+    pub fn start(text: &str) -> Self {
         let style = heartbeat::style("{spinner} {msg} ({elapsed}){slow}");
         let bar = ProgressBar::hidden().with_style(style).with_message(text.to_owned());
         let (shown, described) = (bar.clone(), bar.clone());

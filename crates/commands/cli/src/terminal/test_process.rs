@@ -14,7 +14,7 @@ pub(crate) fn mark() {
     IS_TEST.store(true, Ordering::Relaxed);
 }
 
-pub(crate) fn is_test() -> bool {
+pub fn is_test() -> bool {
     IS_TEST.load(Ordering::Relaxed)
 }
 

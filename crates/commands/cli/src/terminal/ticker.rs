@@ -6,11 +6,11 @@ use std::time::Duration;
 
 /// Calls a function until it is dropped.
 #[derive(Debug)]
-pub(crate) struct Ticker(Option<(Sender<()>, JoinHandle<()>)>);
+pub struct Ticker(Option<(Sender<()>, JoinHandle<()>)>);
 
 impl Ticker {
     /// Calls `tick` after `first`, and then each time after the interval that it returns.
-    pub(crate) fn start(first: Duration, mut tick: impl FnMut() -> Duration + Send + 'static) -> Self {
+    pub fn start(first: Duration, mut tick: impl FnMut() -> Duration + Send + 'static) -> Self {
         let (done, wait) = channel::<()>();
         let thread = thread::spawn(move || {
             let mut interval = first;

@@ -6,7 +6,7 @@ use seedstorm_base::rng::Seed;
 use seedstorm_base::time::Span;
 
 /// Parses a wall time, which is written in the same way as a virtual time.
-pub(crate) fn wall_time(text: &str) -> Result<Duration, String> {
+pub fn wall_time(text: &str) -> Result<Duration, String> {
     let span: Span = text.parse().map_err(|error| format!("{error}"))?;
     if span == Span::ZERO {
         return Err("the time must be longer than zero".to_owned());
@@ -29,7 +29,7 @@ pub(crate) fn parse_size(text: &str) -> Result<usize, String> {
 }
 
 /// Parses the first of several seeds: a seed, or the hash of a commit, which stands for its first eight digits.
-pub(crate) fn first_seed(text: &str) -> Result<u64, String> {
+pub fn first_seed(text: &str) -> Result<u64, String> {
     if let Ok(Seed(seed)) = text.parse() {
         return Ok(seed);
     }

@@ -52,11 +52,23 @@ pub fn with_explicit_plan(scenario: &Scenario, plan: &FaultPlan) -> Scenario {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::tests::{kill, ms, plan, scenario};
+    use seedstorm_base::json;
+    use seedstorm_base::rng::Seed;
+
+    fn scenario(fields: &str) -> Scenario {
+        json::from_str(&format!(r#"{{"seedstorm": 1, "protocol": "any", "nodes": 3, {fields}}}"#)).unwrap()
+    }
+
+    fn plan() -> FaultPlan {
+        FaultPlan::without_faults(Seeds::derive(Seed(7)))
+    }
 
     #[test]
     fn the_plan_replaces_the_faults_that_are_drawn() {
-        let plan = plan(vec![kill("kill-1", 0, ms(1))]);
+        let timeline = scenario(r#""faults": {"timeline": [{"at": "1ms", "kind": "pause", "lasts": "1s", "who": 0}]}"#)
+            .faults
+            .timeline;
+        let plan = FaultPlan { timeline, ..plan() };
         let faults =
             with_explicit_plan(&scenario(r#""faults": {"kill": {"every": "1s", "down": "0s"}}"#), &plan).faults;
         assert!(faults.kill.is_none());
@@ -68,7 +80,7 @@ mod tests {
         for checks in ["[]", r#"["durable"]"#] {
             let mut scenario = scenario(&format!(r#""checks": {checks}"#));
             scenario.expect = Expect::Violates("durable".to_owned());
-            let explicit = with_explicit_plan(&scenario, &plan(Vec::new()));
+            let explicit = with_explicit_plan(&scenario, &plan());
             assert_eq!((explicit.expect, explicit.checks), (Expect::Holds, vec!["durable".to_owned()]));
         }
     }
@@ -77,7 +89,7 @@ mod tests {
     fn the_time_between_operations_is_fixed() {
         for (stated, expected) in [("", Span::secs(2)), (r#", "every": "1s""#, Span::secs(1))] {
             let scenario = scenario(&format!(r#""run_for": "10s", "workload": {{"clients": 2, "ops": 10{stated}}}"#));
-            assert_eq!(with_explicit_plan(&scenario, &plan(Vec::new())).workload["every"], to_value(&expected));
+            assert_eq!(with_explicit_plan(&scenario, &plan()).workload["every"], to_value(&expected));
         }
     }
 }

@@ -1,65 +1,40 @@
 //! Makes the design of a sweep from its command line.
 
+use std::path::Path;
 use std::path::PathBuf;
-use std::sync::atomic::Ordering;
 
+use seedstorm_campaign::runner::PROGRAM;
 use serde_json::Value;
 
 use super::Args;
 use crate::sweep::axis::Axis;
-use crate::sweep::journal::{CELLS, stored_header};
+use crate::sweep::journal::stored_header;
 use crate::sweep::{Design, Header, Results, SweepOverrides};
 use crate::terminal::console::Console;
 use crate::terminal::error::CliError;
-use crate::terminal::exit::Exit;
-use crate::terminal::interrupt;
 use crate::terminal::shell::quote;
-use seedstorm_application::settings::FaultLevel;
-use seedstorm_application::spec::PROTOCOL;
-use seedstorm_base::json;
-use seedstorm_base::rng::Seed;
-use seedstorm_campaign::application_grid::{has_cluster_level, is_application, with_variables_of};
 use seedstorm_campaign::campaign::Job;
 use seedstorm_campaign::runner::Runner;
 use seedstorm_campaign::shipped;
-use seedstorm_kernel::activity;
-use seedstorm_kernel::scenario::ScenarioError;
-
-/// How many cells of an application are checked against its trial runs before the sweep begins.
-const MOST_CHECKED: usize = 1_000;
-
-/// Calls something that runs the application, until the user interrupts it.
-fn interruptible(work: &mut dyn FnMut() -> Result<(), ScenarioError>) -> Result<(), CliError> {
-    let result = activity::cancellable(Some(interrupt::stop_flag()), work);
-    if interrupt::stop_flag().load(Ordering::Relaxed) {
-        return Err(CliError::new(Exit::Interrupted, "interrupted before the first run"));
-    }
-    Ok(result?)
-}
 
 impl Args {
     pub(super) fn design(&self, runners: &[&dyn Runner], console: &Console) -> Result<Design, CliError> {
         self.check_protocols()?;
         let file = self.first_file();
-        if file.is_none() && self.suite.names_nothing() {
+        if file.is_none() && self.names_no_application() {
             return Err(CliError::input(
                 "there is nothing to sweep; give a FILE, such as raft or sweeps/protocols, or a command after `--`",
             ));
         }
-        let axes = self.axes();
-        let first: Vec<_> = axes.iter().map(|axis| &axis.points[0].set).collect();
-        let mut design = with_variables_of(&first, || self.load(&|note| console.print_note(note)))?;
-        if has_cluster_level(&design.scenario) {
-            design.scenario["params"]["fault_level"] = json::to_value(&FaultLevel::None);
-            console.print_note(
-                "the cells have only the faults that you vary or state, and not those of the level cluster",
-            );
-        }
-        if is_application(&design.scenario) {
-            self.complete_application(&mut design, runners, console)?;
-        } else {
-            self.settings.check(&design.scenario, runners)?;
-        }
+        let mut design = match &self.application.0 {
+            Some(application) => application.design(self, runners, console)?,
+            None => {
+                let path = file.as_deref().unwrap_or(Path::new(""));
+                let design = Design::load_only(path, self.overrides(), &[], &|note| console.print_note(note))?;
+                self.settings.check(&design.scenario, runners)?;
+                design
+            }
+        };
         if self.varies_nothing(&design) && !design.is_one_at_a_time() {
             design.check(runners)?;
             // All four faults would take hours.
@@ -75,7 +50,7 @@ impl Args {
         if file.as_deref().and_then(shipped::protocol).is_some() {
             notes.extend(design.fit_calm_scenarios());
         }
-        if design.scenario["protocol"] != PROTOCOL {
+        if design.scenario["protocol"] != PROGRAM {
             notes.extend(design.resolve_conflicts(file.as_deref().and_then(shipped::scenario).is_some(), runners));
         }
         design.choose_crash_schedule();
@@ -87,9 +62,9 @@ impl Args {
     }
 
     /// The file, or else the first built-in protocol of `--vary protocol=…`.
-    pub(super) fn first_file(&self) -> Option<PathBuf> {
+    pub fn first_file(&self) -> Option<PathBuf> {
         let varied = self.vary.iter().find_map(|axis| axis.points[0].set.get("protocol")?.as_str()).map(PathBuf::from);
-        self.file.clone().or(varied.filter(|name| self.suite.names_nothing() && shipped::protocol(name).is_some()))
+        self.file.clone().or(varied.filter(|name| self.names_no_application() && shipped::protocol(name).is_some()))
     }
 
     /// Checks that several arguments are different built-in protocols, and the only ones.
@@ -118,14 +93,14 @@ impl Args {
     }
 
     /// The axes of the command line. Several protocols are one, and each `--set` is one with a single point.
-    fn axes(&self) -> Vec<Axis> {
+    pub fn axes(&self) -> Vec<Axis> {
         let names = self.file.iter().chain(&self.others).map(|name| name.display().to_string().into());
         let protocols = (!self.others.is_empty()).then(|| Axis::over("protocol", names.collect()));
         let constants = self.settings.set.iter().map(|it| Axis::over(&it.name, vec![it.value.clone()]));
         protocols.into_iter().chain(constants).chain(self.vary.iter().cloned()).collect()
     }
 
-    fn varies_nothing(&self, design: &Design) -> bool {
+    pub fn varies_nothing(&self, design: &Design) -> bool {
         self.vary.is_empty() && design.vary.len() == self.axes().len()
     }
 
@@ -197,83 +172,20 @@ impl Args {
         is_built_in && is_same_sweep && is_same_bug && stored.scenario != design.scenario
     }
 
-    fn load(&self, note: &dyn Fn(&str)) -> Result<Design, Vec<ScenarioError>> {
-        let overrides = SweepOverrides {
+    fn names_no_application(&self) -> bool {
+        self.application.0.as_ref().is_none_or(|application| application.names_nothing())
+    }
+
+    /// What the command line changes in the sweep of a file.
+    pub fn overrides(&self) -> SweepOverrides {
+        SweepOverrides {
             vary: self.axes(),
             seeds: self.seeds,
             from: self.from,
             precision: self.precision.clone(),
             metrics: self.metrics.clone(),
             bug: self.bug.clone(),
-        };
-        let design = if let Some(file) = self.first_file().filter(|_| !self.suite.is_given()) {
-            Design::load_only(&file, overrides, &self.suite.only.services, note)
-        } else {
-            let (document, _) = self.suite.load_with(self.file.as_ref(), note)?;
-            document.origin().into_iter().flat_map(|origin| &origin.notes).for_each(|text| note(text));
-            Design::from_scenario(document.value()).overridden(overrides)
-        };
-        design.map_err(|error| vec![error])
-    }
-
-    fn complete_application(
-        &self,
-        design: &mut Design,
-        runners: &[&dyn Runner],
-        console: &Console,
-    ) -> Result<(), CliError> {
-        let saved = self.baseline.clone().or((!self.force).then(|| self.folder(design).join(CELLS)));
-        let earlier = saved.as_ref().and_then(|file| Results::load(file).ok()).map(|it| it.header.design);
-        if let Some((file, earlier)) = saved.zip(earlier.as_ref())
-            && earlier.application.is_none()
-            && earlier.vary == design.clone().with_probabilities(runners).vary
-        {
-            console.print_note(&format!(
-                "{} has no metrics from the traffic, so this sweep measures none either; to get them, use --force \
-                without --baseline",
-                file.display()
-            ));
-            if self.seeds.is_none() {
-                design.seeds[1] = self.from.saturating_add(earlier.seeds[1] - earlier.seeds[0]);
-            }
-            return Ok(());
         }
-        design.measure_traffic(&|| self.load(&|_| ()).map(|it| it.scenario).map_err(|mut all| all.swap_remove(0)))?;
-        if self.varies_nothing(design) {
-            design.vary_one_at_a_time();
-        }
-        if design.application.as_ref().is_some_and(|grid| grid.keeps_faults(&design.scenario)) {
-            console.print_note("every cell also has the faults that the file states");
-        }
-        match earlier.filter(|it| {
-            it.is_one_at_a_time() && it.vary.iter().take_while(|axis| axis.points.len() == 1).eq(&design.vary)
-        }) {
-            _ if !design.is_one_at_a_time() => {}
-            // The grid stays comparable if the application has gained a dependency.
-            Some(earlier) => design.vary = earlier.vary,
-            None => interruptible(&mut || design.vary_dependencies(runners, interrupt::stop_flag()))?,
-        }
-        Ok(())
-    }
-
-    /// Makes the trial runs of an application, which show whether the routes of its conditions exist.
-    pub(super) fn check_conditions(
-        &self,
-        header: &Header,
-        cells: usize,
-        runners: &[&dyn Runner],
-    ) -> Result<(), CliError> {
-        let design = &header.design;
-        if design.application.is_none() || self.is_finished(header) {
-            return Ok(());
-        }
-        interruptible(&mut || {
-            for cell in self.own_cells(cells.min(MOST_CHECKED)) {
-                let prepared = Job::new(runners, design.scenario(cell)?)?.prepare(Seed(design.seeds[0]));
-                prepared.map_err(|error| ScenarioError { place: None, ..error })?;
-            }
-            Ok(())
-        })
     }
 
     /// The command that gives the same results. Options that do not affect them, such as `--jobs`, are omitted.
@@ -294,13 +206,8 @@ impl Args {
             .for_each(|target| option("--precision", format!("{}={}", target.metric, String::from(target.width))));
         self.metrics.iter().for_each(|metric| option("--metric", metric.clone()));
         self.bug.iter().for_each(|bug| option("--bug", bug.clone()));
-        let mut parts = vec![words.join(" ") + &self.settings.suffix() + &self.suite.only.suffix()];
-        if self.suite.is_given() {
-            parts.extend(
-                self.suite.words(&json::from_value(&design.scenario["params"]["compose"]["suite"]).unwrap_or_default()),
-            );
-        }
-        parts.join(" ")
+        let of_application = self.application.0.as_ref().map(|application| application.suffix(design));
+        words.join(" ") + &self.settings.suffix() + &of_application.unwrap_or_default()
     }
 }
 

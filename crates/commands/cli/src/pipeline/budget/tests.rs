@@ -1,9 +1,9 @@
 use super::*;
-use crate::pipeline::fake::FakeClock;
+use crate::pipeline::fake_clock::FakeClock;
 
 /// A budget of programs, whose first run has ended after this many seconds.
 fn budget(total: u64, stated: Option<u64>, first_run: u64) -> (FakeClock, Budget) {
-    let clock = FakeClock::new();
+    let clock = FakeClock::default();
     let budget = Budget::start(clock.clock(), clock.limit(total), stated.map(Duration::from_secs), true);
     clock.pass(first_run);
     budget.note_run(false);
@@ -45,7 +45,7 @@ fn without_a_determinism_check_slow_runs_use_all_of_the_time() {
 
 #[test]
 fn a_first_run_that_the_limit_may_cancel_gets_all_of_the_time() {
-    let clock = FakeClock::new();
+    let clock = FakeClock::default();
     let budget = Budget::start(clock.clock(), clock.limit(100), None, true);
     budget.limit_first_run(Duration::from_secs(70));
     assert_eq!(ends((clock, budget)), [100, 80, 104]);
@@ -58,7 +58,7 @@ fn a_stated_time_for_shrinking_comes_on_top() {
 
 #[test]
 fn nothing_is_cancelled_before_one_run_has_finished() {
-    let clock = FakeClock::new();
+    let clock = FakeClock::default();
     let budget = Budget::start(clock.clock(), clock.limit(10), None, true);
     clock.pass(100);
     assert!(!budget.is_over());

@@ -1,21 +1,20 @@
 //! Derives the report from the results of a campaign. No other module reads them for that.
 
-pub(crate) mod calls;
+pub mod added;
 mod checks;
-pub(super) mod entries;
+pub mod entries;
 pub(crate) mod explored;
-mod failed_tests;
 mod limits;
 mod restarts;
-mod routes;
+pub mod skipped_tests;
 mod statistics;
-mod store;
 mod verdict;
 
 use std::slice::from_ref;
 
-use seedstorm_application::spec::PROTOCOL;
+use added::REPORT_SECTIONS;
 use seedstorm_campaign::campaign::{CorpusCase, Results, ScenarioResults};
+use seedstorm_campaign::runner::PROGRAM;
 
 use super::entry::Entry;
 use super::report::{Limit, Report, ScenarioReport, System};
@@ -46,7 +45,7 @@ impl<'a> Report<'a> {
 
 impl<'a> ScenarioReport<'a> {
     /// The report of a scenario that has run alone.
-    pub(crate) fn of(scenario: &'a ScenarioResults) -> Self {
+    pub fn of(scenario: &'a ScenarioResults) -> Self {
         let limits = [limits::of_coverage(from_ref(scenario)), limits::of_scenario(scenario, Company::Alone)];
         Self::with(scenario, limits.concat())
     }
@@ -65,7 +64,7 @@ impl<'a> ScenarioReport<'a> {
             None if has_answers(scenario) => System::Programs,
             None => System::StateMachines,
         };
-        Self {
+        let mut report = Self {
             file: &scenario.file,
             protocol: &scenario.protocol,
             name: scenario.bug.as_ref().map_or(scenario.file.clone(), |bug| format!("{} + {bug}", scenario.file)),
@@ -79,7 +78,9 @@ impl<'a> ScenarioReport<'a> {
             statistics: statistics::lines(scenario),
             repeated: statistics::repeated(&scenario.recheck),
             tables: statistics::tables(scenario),
-        }
+        };
+        REPORT_SECTIONS.get().complete(scenario, &mut report);
+        report
     }
 }
 
@@ -96,12 +97,11 @@ fn title(scenario: &ScenarioResults) -> String {
 
 /// Whether these are the findings of programs or services, each of which begins with its answer.
 fn has_answers(scenario: &ScenarioResults) -> bool {
-    scenario.tally.findings.iter().any(|finding| scenario.protocol == PROTOCOL || finding.answer().is_some())
+    scenario.tally.findings.iter().any(|finding| scenario.protocol == PROGRAM || finding.answer().is_some())
 }
 
-/// The entry of a broken call names its files in full.
 fn directory_of_findings(scenarios: &[ScenarioResults]) -> Option<&str> {
-    if scenarios.iter().any(calls::has_attempts) {
+    if scenarios.iter().any(|scenario| REPORT_SECTIONS.get().names_files(scenario)) {
         return None;
     }
     let findings = scenarios.iter().flat_map(|scenario| &scenario.tally.findings);

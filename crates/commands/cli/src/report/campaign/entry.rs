@@ -14,7 +14,7 @@ use crate::report::terminal::{TextReport, TextStyle};
 
 /// What an entry reports.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum Kind {
+pub enum Kind {
     /// Runs have failed, or a broken call has violated a rule.
     Failure(FailureKind),
     /// A case of the corpus fails.
@@ -50,7 +50,7 @@ pub(super) enum Kind {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Severity {
+pub enum Severity {
     /// It changes the verdict.
     Error,
     Warning,
@@ -105,7 +105,7 @@ impl Kind {
 
 /// The check that an entry belongs to. JUnit has a test case for each.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum Subject<'a> {
+pub enum Subject<'a> {
     /// An invariant, an assertion or a test.
     Property(&'a str),
     Route(&'a str),
@@ -118,13 +118,13 @@ pub(super) enum Subject<'a> {
 
 /// A heading for several entries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Section {
-    pub(super) heading: &'static str,
-    pub(super) advice: &'static str,
+pub struct Section {
+    pub heading: &'static str,
+    pub advice: &'static str,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Content {
+pub enum Content {
     Text,
     /// A command or a setting to copy.
     Command,
@@ -136,7 +136,7 @@ pub(super) enum Content {
 
 /// A labelled detail.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Row {
+pub struct Row {
     pub(super) content: Content,
     pub(super) label: String,
     pub(super) text: String,
@@ -151,49 +151,49 @@ impl Row {
 }
 
 impl Content {
-    pub(super) fn row(self, label: &str, text: impl Into<String>) -> Row {
+    pub fn row(self, label: &str, text: impl Into<String>) -> Row {
         Row { content: self, label: label.to_owned(), text: text.into() }
     }
 }
 
 /// A remark has only a kind and a summary.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Entry<'a> {
-    pub(super) kind: Kind,
-    pub(super) subject: Subject<'a>,
-    pub(super) section: Option<Section>,
+pub struct Entry<'a> {
+    pub kind: Kind,
+    pub subject: Subject<'a>,
+    pub section: Option<Section>,
     /// What has failed, such as `agreement` or `false_success in PUT /notes/#`.
-    pub(super) title: String,
+    pub title: String,
     /// What has happened, in one line.
-    pub(super) summary: String,
+    pub summary: String,
     /// What the terminal says below the title. It is empty if the answer says as much.
-    pub(super) subtitle: String,
+    pub subtitle: String,
     /// Such as `3 of 100 seeds`.
-    pub(super) frequency: String,
+    pub frequency: String,
     /// Whether the terminal shows only its first line.
-    pub(super) is_brief: bool,
+    pub is_brief: bool,
     /// The evidence, the cause, and the differences from a passing run.
-    pub(super) answer: Answer,
+    pub answer: Answer,
     /// Whether the cause is the least disturbance that makes a test fail.
-    pub(super) is_reduced: bool,
+    pub is_reduced: bool,
     /// The story of a state machine's run, and the steps of a model.
-    pub(super) explanation: Option<&'a Explanation>,
-    pub(super) steps: &'a [StoryStep],
+    pub explanation: Option<&'a Explanation>,
+    pub steps: &'a [StoryStep],
     /// The command that shows the failure again.
-    pub(super) replay: Option<Row>,
+    pub replay: Option<Row>,
     /// The files, and then the other details.
-    pub(super) rows: Vec<Row>,
+    pub rows: Vec<Row>,
     /// The first few failing seeds, and the number of all.
-    pub(super) seeds: &'a [FailingSeed],
-    pub(super) count: u64,
+    pub seeds: &'a [FailingSeed],
+    pub count: u64,
     /// The seed that the details are about.
-    pub(super) example: Option<Seed>,
+    pub example: Option<Seed>,
     /// The findings that a warning stands for, one for each route.
-    pub(super) parts: Vec<Entry<'a>>,
+    pub parts: Vec<Entry<'a>>,
 }
 
 impl Entry<'_> {
-    pub(super) fn remark(kind: Kind, summary: impl ToString) -> Self {
+    pub fn remark(kind: Kind, summary: impl ToString) -> Self {
         Self { kind, summary: summary.to_string(), is_brief: true, ..Self::default() }
     }
 
@@ -206,7 +206,7 @@ impl Entry<'_> {
     }
 
     /// Adds the files of a finding, and the command that replays it unless it has one.
-    pub(super) fn add_files(&mut self, kept: &Artifacts) {
+    pub fn add_files(&mut self, kept: &Artifacts) {
         self.replay.get_or_insert_with(|| Content::Command.row(first_screen::REPLAY_IT, &kept.replay));
         self.rows.push(Content::Reproducer.row("reproducer", &kept.reproducer));
         for (label, path) in [("report", &kept.report), ("shrunk", &kept.shrunk), ("its report", &kept.shrunk_report)] {
@@ -214,12 +214,12 @@ impl Entry<'_> {
         }
     }
 
-    pub(super) fn add_text(&mut self, label: &str, text: impl Into<String>) {
+    pub fn add_text(&mut self, label: &str, text: impl Into<String>) {
         self.rows.push(Content::Text.row(label, text));
     }
 
     /// The first few failing seeds.
-    pub(super) fn seed_list(&self) -> String {
+    pub fn seed_list(&self) -> String {
         const SHOWN: usize = 8;
         let seeds: Vec<String> = self.seeds.iter().take(SHOWN).map(|it| it.seed.to_string()).collect();
         seeds.join(", ") + if self.count > SHOWN as u64 { ", …" } else { "" }

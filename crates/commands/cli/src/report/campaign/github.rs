@@ -10,7 +10,7 @@ const MAX_ANNOTATIONS: usize = 10;
 
 /// Returns workflow commands that annotate the scenario files, one per line. `in_repository` gives the path of a file
 /// in the repository.
-pub(crate) fn annotations(report: &Report<'_>, in_repository: &dyn Fn(&str) -> String) -> String {
+pub fn annotations(report: &Report<'_>, in_repository: &dyn Fn(&str) -> String) -> String {
     let mut all: Vec<(&str, &Entry<'_>)> = Vec::new();
     for scenario in &report.scenarios {
         all.extend(scenario.entries.iter().map(|entry| (scenario.file, entry)));
@@ -61,7 +61,7 @@ fn visible_lines(text: &str) -> String {
 }
 
 /// Formats the step summary in Markdown.
-pub(crate) fn summary(report: &Report<'_>) -> String {
+pub fn summary(report: &Report<'_>) -> String {
     let mut text = format!("## seedstorm\n\n{}\n", escape(&report.verdict.line));
     text += "\n| scenario | seeds | failed | verdict |\n|---|--:|--:|---|\n";
     for ScenarioReport { name, overview, verdict, .. } in &report.scenarios {

@@ -11,7 +11,7 @@ use seedstorm_kernel::sim::FailureKind;
 ///
 /// # Errors
 /// The report cannot be written as XML.
-pub(crate) fn xml(report: &Report<'_>) -> Result<String, String> {
+pub fn xml(report: &Report<'_>) -> Result<String, String> {
     let mut suites: Vec<TestSuite> = report.scenarios.iter().map(scenario_suite).collect();
     for (name, entries) in [("corpus", &report.corpus), ("files", &report.files)] {
         if !entries.is_empty() {

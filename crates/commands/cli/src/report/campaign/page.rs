@@ -121,7 +121,7 @@ fn section(number: usize, scenario: &ScenarioReport<'_>, locate: Locate<'_>) -> 
 }
 
 /// Returns the HTML file.
-pub(crate) fn html(report: &Report<'_>, locate: Locate<'_>) -> String {
+pub fn html(report: &Report<'_>, locate: Locate<'_>) -> String {
     let verdict = &report.verdict.line;
     let mut body = format!("<h1 class=\"{}\">{}</h1>\n", class(report.verdict.style), Escaped(verdict));
     body.extend(report.files.iter().chain(&report.corpus).map(|it| entry(it, locate)));

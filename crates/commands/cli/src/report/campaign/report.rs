@@ -8,7 +8,7 @@ use super::entry::{Entry, Row, Severity, Subject};
 use crate::report::terminal::{Table, TextStyle};
 
 /// The report of all scenarios and of the corpus.
-pub(crate) struct Report<'a> {
+pub struct Report<'a> {
     pub(super) verdict: Verdict,
     /// Whether the verdict says no more than that of the only scenario.
     pub(super) repeats_scenario: bool,
@@ -27,7 +27,7 @@ pub(crate) struct Report<'a> {
 
 /// The report of one scenario.
 #[cfg_attr(not(feature = "junit"), expect(dead_code, reason = "only JUnit has some of the fields"))]
-pub(crate) struct ScenarioReport<'a> {
+pub struct ScenarioReport<'a> {
     pub(super) file: &'a str,
     pub(super) protocol: &'a str,
     /// The file with the injected bug.
@@ -39,14 +39,14 @@ pub(crate) struct ScenarioReport<'a> {
     /// What the verdict does not show, and the warnings of the runs.
     pub(super) limits: Vec<Limit>,
     /// The findings, and then the remarks. The most important come first.
-    pub(super) entries: Vec<Entry<'a>>,
-    pub(super) checks: Vec<Check<'a>>,
-    pub(super) overview: Overview,
+    pub entries: Vec<Entry<'a>>,
+    pub checks: Vec<Check<'a>>,
+    pub overview: Overview,
     /// What has run, as labelled lines.
-    pub(super) statistics: Vec<(&'static str, String)>,
+    pub statistics: Vec<(&'static str, String)>,
     /// How many runs were repeated, if all of them were identical.
     pub(super) repeated: Option<String>,
-    pub(super) tables: Tables<'a>,
+    pub tables: Tables<'a>,
 }
 
 /// The kind of system under test, which decides how its findings are laid out.
@@ -74,7 +74,7 @@ pub(super) struct Verdict {
 
 /// Something that a verdict does not show, or a warning about the runs. It never changes the exit code.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Limit {
+pub struct Limit {
     pub(super) severity: Severity,
     /// A word or two, such as `note` or `not tried`.
     pub(super) label: &'static str,
@@ -84,7 +84,7 @@ pub(super) struct Limit {
 }
 
 impl Limit {
-    pub(super) fn note(label: &'static str, text: impl Into<String>) -> Self {
+    pub fn note(label: &'static str, text: impl Into<String>) -> Self {
         Self { severity: Severity::Note, label, text: text.into(), rows: Vec::new() }
     }
 
@@ -104,17 +104,17 @@ impl Limit {
 
 /// An invariant, an assertion, a test or a route, with its one status.
 #[cfg_attr(not(feature = "junit"), expect(dead_code, reason = "only JUnit has some of the fields"))]
-pub(super) struct Check<'a> {
-    pub(super) name: String,
+pub struct Check<'a> {
+    pub name: String,
     /// The entries with this subject are about it.
-    pub(super) subject: Subject<'a>,
-    pub(super) status: Status,
+    pub subject: Subject<'a>,
+    pub status: Status,
     /// Why it has that status. It is empty if there is nothing to add.
-    pub(super) reason: String,
+    pub reason: String,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Status {
+pub enum Status {
     /// It held, or was violated as the scenario expects.
     Passed,
     /// It has not passed, and does not fail the campaign either.
@@ -124,20 +124,20 @@ pub(super) enum Status {
 
 /// A scenario's cells in the table of all scenarios.
 #[cfg_attr(not(feature = "junit"), expect(dead_code, reason = "only JUnit has some of the fields"))]
-pub(super) struct Overview {
+pub struct Overview {
     pub(super) seeds: u64,
     /// The number of seeds, or of the states of a model.
     pub(super) runs: String,
-    pub(super) failed: String,
+    pub failed: String,
     pub(super) empty: String,
     /// The upper bound on the failure rate.
     pub(super) rate_below: String,
 }
 
 /// What the runs have reached.
-pub(super) struct Tables<'a> {
+pub struct Tables<'a> {
     /// It is `None` if no faults were to be drawn, and empty if there were none.
-    pub(super) faults: Option<Table>,
+    pub faults: Option<Table>,
     pub(super) points: Table,
     pub(super) operations: Table,
     /// Whether the verdict is vacuous because of these operations.
@@ -146,40 +146,40 @@ pub(super) struct Tables<'a> {
     pub(super) assertions: &'a Assertions,
     /// How often each fact was reported.
     pub(super) facts: Vec<(&'a str, u64)>,
-    pub(super) routes: Routes<'a>,
+    pub routes: Routes<'a>,
 }
 
 /// The routes of an application, and what came of breaking their calls.
 #[derive(Default)]
-pub(super) struct Routes<'a> {
+pub struct Routes<'a> {
     /// The write routes that were not judged, by their reasons.
-    pub(super) unjudged: Vec<UnjudgedRoutes>,
+    pub unjudged: Vec<UnjudgedRoutes>,
     /// The routes whose effect no test reads back.
-    pub(super) unread: Vec<&'a str>,
+    pub unread: Vec<&'a str>,
     /// The ways in which calls were broken.
-    pub(super) faults: Vec<&'static str>,
-    pub(super) tried: Vec<Route<'a>>,
+    pub faults: Vec<&'static str>,
+    pub tried: Vec<Route<'a>>,
 }
 
-pub(super) struct UnjudgedRoutes {
-    pub(super) names: Vec<String>,
+pub struct UnjudgedRoutes {
+    pub names: Vec<String>,
     /// The reason, and what to do about it.
-    pub(super) why: String,
+    pub why: String,
 }
 
-pub(super) struct Route<'a> {
-    pub(super) name: &'a str,
-    pub(super) worst: Option<Badge>,
-    pub(super) calls: Vec<Call<'a>>,
+pub struct Route<'a> {
+    pub name: &'a str,
+    pub worst: Option<Badge>,
+    pub calls: Vec<Call<'a>>,
 }
 
-pub(super) struct Call<'a> {
-    pub(super) name: &'a str,
+pub struct Call<'a> {
+    pub name: &'a str,
     /// Who calls whom, and what the route answers.
-    pub(super) context: String,
+    pub context: String,
     /// The result of each of the [faults](Routes::faults) that applies to it.
-    pub(super) results: Vec<Option<Badge>>,
+    pub results: Vec<Option<Badge>>,
 }
 
 /// The result of breaking a call, in a word or two.
-pub(super) type Badge = (TextStyle, &'static str);
+pub type Badge = (TextStyle, &'static str);

@@ -1,6 +1,6 @@
 //! Lays out the report of a campaign for a terminal.
 
-pub(super) mod findings;
+pub mod findings;
 mod suite;
 
 use seedstorm_explore::StoryStep;
@@ -17,7 +17,7 @@ use findings::{add_evidence, add_findings, add_remarks, add_rows};
 const MORE: &str = "--verbose shows all details, and tables of faults and checks";
 
 /// Formats the report of one scenario in full. After a failure, the tables need `is_verbose`.
-pub(crate) fn details(scenario: &ScenarioReport<'_>, is_verbose: bool, format: TextFormat) -> String {
+pub fn details(scenario: &ScenarioReport<'_>, is_verbose: bool, format: TextFormat) -> String {
     let has_answers = match &scenario.system {
         System::Suite(commands) => return suite::details(scenario, commands, is_verbose, format),
         System::Model(steps) => return model(scenario, steps, format),
@@ -53,7 +53,7 @@ pub(crate) fn details(scenario: &ScenarioReport<'_>, is_verbose: bool, format: T
 
 /// Formats only the problems of a scenario: nondeterminism, coverage gaps and findings. With `is_verbose`, the findings
 /// have their whole stories.
-pub(crate) fn summary(scenario: &ScenarioReport<'_>, is_verbose: bool, format: TextFormat) -> String {
+pub fn summary(scenario: &ScenarioReport<'_>, is_verbose: bool, format: TextFormat) -> String {
     if let System::Model(steps) = scenario.system {
         return model(scenario, steps, format);
     }
@@ -100,7 +100,7 @@ fn model(scenario: &ScenarioReport<'_>, steps: &[StoryStep], format: TextFormat)
 }
 
 /// Formats what follows the reports of the scenarios: a table of them with their limits, and the overall verdict.
-pub(crate) fn ending(report: &Report<'_>, format: TextFormat) -> String {
+pub fn ending(report: &Report<'_>, format: TextFormat) -> String {
     let mut out = TextReport::new(format);
     if report.scenarios.len() > 1 {
         add_overview(&mut out, &report.scenarios);

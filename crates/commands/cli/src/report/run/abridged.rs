@@ -6,7 +6,7 @@ const LONGEST_PATH: usize = 36;
 const MOST_REPEATS: usize = 12;
 
 /// Shortens the long absolute paths in a text, as in `…/streams/orders/meta.sum`.
-pub(super) fn with_short_paths(text: &str) -> String {
+pub fn with_short_paths(text: &str) -> String {
     let shorten = |word: &str| {
         let slashes = || word.match_indices('/').map(|(at, _)| at).filter(|_| word.starts_with('/'));
         match slashes().find(|at| word.len() - at <= LONGEST_PATH).or(slashes().next_back()) {
@@ -18,7 +18,7 @@ pub(super) fn with_short_paths(text: &str) -> String {
 }
 
 /// Shortens long runs of one character, other than a digit or a space.
-pub(super) fn without_padding(text: &str) -> String {
+pub fn without_padding(text: &str) -> String {
     let (mut short, mut rest) = (String::new(), text);
     while let Some(first) = rest.chars().next() {
         let (run, after) = rest.split_at(rest.len() - rest.trim_start_matches(first).len());
@@ -33,7 +33,7 @@ pub(super) fn without_padding(text: &str) -> String {
 }
 
 /// A log line without the date, the time and the process id at its start.
-pub(super) fn without_timestamp(line: &str) -> &str {
+pub fn without_timestamp(line: &str) -> &str {
     const MONTHS: [&str; 12] = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
     let mut rest = line;
     while let Some((word, after)) = rest.split_once(' ') {

@@ -1,25 +1,17 @@
-//! The answer to a failure as HTML, and the passing run beside the failing one. Neither needs a script.
+//! The answer to a failure as HTML. It needs no script.
 
-use seedstorm_account::Entry;
-use seedstorm_account::difference::{Row, Story};
-use seedstorm_base::ids::NodeNames;
 use seedstorm_campaign::campaign::answer::Answer;
-use seedstorm_campaign::diagnosis::Diagnosis;
 
 use super::excerpt::format_instant;
-use super::story::{LONG, what, who};
 use super::{first_screen, race};
 use crate::report::html::Escaped;
-use crate::report::terminal::plural;
 
-pub(crate) const STYLE: &str = include_str!("answer_page.css");
+pub const STYLE: &str = include_str!("answer_page.css");
 
-/// How many equal rows stay visible on either side of a difference.
-const CONTEXT_ROWS: usize = 2;
 /// How many effects of faults are visible before the list is opened.
 const SHOWN_EFFECTS: usize = 4;
 
-pub(crate) fn row(label: &str, text: &str) -> String {
+pub fn row(label: &str, text: &str) -> String {
     if text.is_empty() {
         return String::new();
     }
@@ -31,7 +23,7 @@ fn rows(rows: &[(String, String)]) -> String {
 }
 
 /// The messages, the cause and its effects, as the items of a description list.
-pub(crate) fn summary(answer: &Answer) -> String {
+pub fn summary(answer: &Answer) -> String {
     let (shown, rest) = answer.effects.split_at(answer.effects.len().min(SHOWN_EFFECTS));
     let html = rows(&Vec::from_iter(race::other_rows(answer).cloned())) + &row("cause", &answer.cause) + &rows(shown);
     match rest.len() {
@@ -43,7 +35,7 @@ pub(crate) fn summary(answer: &Answer) -> String {
 }
 
 /// An event with its time, which links to this entry of the log if there is one.
-fn event(at: &str, entry: Option<usize>, who: &str, html: &str) -> String {
+pub fn event(at: &str, entry: Option<usize>, who: &str, html: &str) -> String {
     let link = entry.map(|index| format!(" href=\"#e={index}\"")).unwrap_or_default();
     format!("<a{link}>{at}</a> <span><b>{}</b> {html}</span>", Escaped(who.replace(" -> ", " → ")))
 }
@@ -56,7 +48,7 @@ fn code(answer: &Answer, tag: &str) -> String {
 }
 
 /// The differences and the test's code, under headings with this tag. `entries` has each difference's entry in the log.
-pub(crate) fn differences(answer: &Answer, tag: &str, entries: &[Option<usize>]) -> String {
+pub fn differences(answer: &Answer, tag: &str, entries: &[Option<usize>]) -> String {
     if answer.differences.is_empty() {
         return code(answer, tag);
     }
@@ -77,55 +69,4 @@ pub(crate) fn differences(answer: &Answer, tag: &str, entries: &[Option<usize>])
         );
     }
     html + "</ol>\n" + &code(answer, tag)
-}
-
-fn pair(row: &Row, diagnosis: &Diagnosis, names: &NodeNames) -> String {
-    let cell = |entries: &[Entry], index: Option<usize>, link: Option<usize>| {
-        let Some(entry) = index.map(|index| &entries[index]) else { return String::new() };
-        event(&format_instant(entry.at), link, &who(entry, names), &Escaped(&what(entry, LONG)).to_string())
-    };
-    let usual = cell(&diagnosis.usual().entries, row.usual, None);
-    let failing = cell(&diagnosis.failing.entries, row.failing, row.failing);
-    let class = if row.differs { "pair differs" } else { "pair" };
-    format!("<div class=\"{class}\"><p>{usual}</p><p>{failing}</p></div>\n")
-}
-
-/// Both runs side by side. All that precedes the place where they part is folded, and so are equal stretches.
-pub(super) fn side_by_side(diagnosis: &Diagnosis, story: &Story, names: &NodeNames, is_race: bool) -> String {
-    let Some(passing) = diagnosis.passing.as_ref().filter(|_| !story.rows.is_empty()) else { return String::new() };
-    let (rows, parting) = (&story.rows, story.parting.unwrap_or(0));
-    let is_visible = |place: usize| {
-        let mut near = place.saturating_sub(CONTEXT_ROWS).max(parting)..rows.len().min(place + CONTEXT_ROWS + 1);
-        near.any(|it| rows[it].differs || it == parting)
-    };
-    let how = match passing.has_same_seeds {
-        _ if is_race => "B after A",
-        true => "the same seed",
-        false => "another seed",
-    };
-    let mut html = format!(
-        "<h2>Both runs side by side</h2>\n<div id=\"runs\" tabindex=\"0\">\n\
-         <div class=\"pair names\"><p>Passing run, with {how}</p><p>Failing run</p></div>\n"
-    );
-    let mut start = 0;
-    while start < rows.len() {
-        let end = (start..rows.len()).find(|&place| is_visible(place) != is_visible(start)).unwrap_or(rows.len());
-        let mut stretch = String::new();
-        for (place, row) in (start..).zip(&rows[start..end]) {
-            if row.skipped > 0 {
-                stretch += &format!("<p class=\"gap\">{} left out</p>\n", plural(row.skipped as u64, "row"));
-            }
-            if Some(place) == story.parting {
-                stretch += "<p id=\"parting\">The runs part here</p>\n";
-            }
-            stretch += &pair(row, diagnosis, names);
-        }
-        if !is_visible(start) && end - start > 1 {
-            let folded = plural((end - start) as u64, if start < parting { "earlier row" } else { "equal row" });
-            stretch = format!("<details><summary>{folded}</summary>\n{stretch}</details>\n");
-        }
-        html += &stretch;
-        start = end;
-    }
-    html + "</div>\n"
 }

@@ -3,8 +3,6 @@
 use super::setup::{RunSetup, layout_text};
 use super::summary::{self, Status};
 use crate::report::terminal::{TextFormat, TextReport, TextStyle, clipped, count, plural, short_duration};
-use seedstorm_application::stored;
-use seedstorm_kernel::scenario::Scenario;
 use seedstorm_kernel::sim::Outcome;
 use seedstorm_model::orchestrator::AssertionKind;
 use seedstorm_model::property::measure::{Measure, Reading, summary_of_times};
@@ -15,7 +13,7 @@ pub(crate) fn text(run: &RunSetup<'_>, outcome: &Outcome, format: TextFormat) ->
     let mut out = TextReport::new(format);
     out.raw("");
     out.row("nodes", &layout_text(&scenario.nodes.layout(runner.groups()).unwrap_or_default(), &run.names()));
-    add_faults(&mut out, scenario, outcome);
+    add_faults(&mut out, run, outcome);
     run.add_single_members(&mut out);
     summary::add_operations(&mut out, &outcome.clients);
     super::losses::add(&mut out, outcome);
@@ -36,7 +34,7 @@ pub(crate) fn add_after_answer(out: &mut TextReport, run: &RunSetup<'_>, outcome
     let RunSetup { runner, scenario, .. } = *run;
     let Some(violation) = &outcome.violation else { return };
 
-    add_faults(out, scenario, outcome);
+    add_faults(out, run, outcome);
     summary::add_operations(out, &outcome.clients);
     super::losses::add(out, outcome);
     let others = outcome.assertions.iter().filter(|(name, it)| it.failed > 0 && **name != violation.property);
@@ -48,7 +46,7 @@ pub(crate) fn add_after_answer(out: &mut TextReport, run: &RunSetup<'_>, outcome
     out.row_in(TextStyle::Aside, "more", "--verbose shows all details and metrics, --open a report");
 }
 
-fn add_faults(out: &mut TextReport, scenario: &Scenario, outcome: &Outcome) {
+fn add_faults(out: &mut TextReport, &RunSetup { runner, scenario, .. }: &RunSetup<'_>, outcome: &Outcome) {
     out.row_in(TextStyle::Warning, "injected bug", scenario.bug.as_deref().unwrap_or_default());
     let faults = outcome.ledger.used().filter(|line| line.took_effect > 0);
     let faults = faults.map(|line| format!("{} {}", line.kind, count(line.took_effect)));
@@ -56,7 +54,7 @@ fn add_faults(out: &mut TextReport, scenario: &Scenario, outcome: &Outcome) {
     let faults: Vec<String> =
         faults.chain(points.map(|(name, point)| format!("{name:?} {}", count(point.hit)))).collect();
     out.row("faults", &if faults.is_empty() { "none".to_owned() } else { faults.join(", ") });
-    if stored::is_stepped(scenario) {
+    if runner.testing(scenario).is_stepped {
         out.row("steps", "the test is frozen between its requests, which leaves gaps in time");
     }
 }

@@ -7,7 +7,7 @@ use seedstorm_campaign::chances::Chance;
 use seedstorm_kernel::sim::Outcome;
 
 /// The styles that the section needs.
-pub(super) const STYLE: &str = "#chances { margin: .8rem 0; } #chances svg { display: block; width: 100%; overflow: visible; font-size: 12px; }
+pub const STYLE: &str = "#chances { margin: .8rem 0; } #chances svg { display: block; width: 100%; overflow: visible; font-size: 12px; }
 #chances text { fill: var(--dim); } #chances line { stroke: var(--line); } #chances circle { fill: var(--accent); }
 #chances line.curve { stroke: var(--accent); stroke-width: 2; } #chances line.fault { stroke: var(--warning); stroke-dasharray: 3 3; }
 #chances text.fault { fill: var(--warning); } #chances .plot { padding: 0 1.5rem 0 2.6rem; }\n";

@@ -116,7 +116,7 @@ fn add_record(
 
 /// Formats an instant in seconds with six decimals. It is truncated, not rounded: a replay up to the instant shown must
 /// stop before the record.
-pub(super) fn format_instant(at: Time) -> String {
+pub fn format_instant(at: Time) -> String {
     format!("{}.{:06}s", at.0 / 1_000_000_000, at.0 % 1_000_000_000 / 1_000)
 }
 

@@ -9,7 +9,6 @@ use seedstorm_model::label::Label;
 use super::abridged::without_padding;
 use super::excerpt::format_instant;
 use super::race;
-use super::story::LOGS;
 use crate::report::terminal::{TextFormat, TextReport, TextStyle, clipped, visible, without_middle, wrapped};
 
 /// The number of lines of an answer with its headline. A title and a note precede it on a screen of 25 lines.
@@ -284,6 +283,9 @@ pub(crate) fn plain(answer: &Answer) -> String {
     lines.push(differences(answer, HEIGHT / 2, TextFormat { width: 160, ..TextFormat::PLAIN }).into_text());
     lines.join("\n").trim_end().to_owned()
 }
+
+/// The text of a line of a log begins with this.
+pub const LOGS: &str = "logs: ";
 
 #[cfg(test)]
 mod tests {

@@ -29,7 +29,7 @@ use seedstorm_model::process::ClusterLayout;
 use seedstorm_model::property::Violation;
 
 /// Maximum size of a page, in bytes.
-pub(super) const MAX_PAGE_BYTES: usize = 10 << 20;
+pub const MAX_PAGE_BYTES: usize = 10 << 20;
 
 /// The content of a page.
 #[derive(Clone, Copy, Debug)]
@@ -75,7 +75,7 @@ impl Page<'_> {
     }
 
     /// The parts that the report of programs has too. `title` replaces the name of the violated property.
-    pub(super) fn common_parts(
+    pub fn common_parts(
         &self,
         chances: &[Chance],
         title: Option<&str>,
@@ -194,7 +194,7 @@ const STYLE: [&str; 5] =
 
 /// The parts of the script, in order.
 const SCRIPT: [&str; 11] = [
-    include_str!("links.js"),
+    LINKS,
     include_str!("page/model.js"),
     include_str!("page/labels.js"),
     include_str!("page/messages.js"),
@@ -213,3 +213,6 @@ fn write_to_string(write: impl FnOnce(&mut String) -> fmt::Result) -> String {
     let _ = write(&mut text);
     text
 }
+
+/// The script for links into a page, which the pages of programs have too.
+pub const LINKS: &str = include_str!("links.js");

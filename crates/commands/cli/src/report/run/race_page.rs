@@ -57,6 +57,6 @@ fn results(view: &RaceView) -> String {
     format!("<table class=\"results\">\n<thead><tr><th>{head}</tr></thead>\n{rows}</table>\n")
 }
 
-pub(crate) fn html(view: &RaceView) -> String {
+pub fn html(view: &RaceView) -> String {
     format!("<div class=\"race\">\n{}{}</div>\n", lanes(view), results(view))
 }

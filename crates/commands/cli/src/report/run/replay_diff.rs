@@ -3,7 +3,6 @@
 use seedstorm_campaign::campaign::answer::failure_title;
 use serde::Serialize;
 
-use super::changes::Changes;
 use crate::report::terminal::{TextFormat, TextReport, TextStyle, count, plural, without_colours};
 use seedstorm_campaign::revision::revision;
 use seedstorm_kernel::scenario::{Reproducer, Scenario};
@@ -33,7 +32,7 @@ pub struct ReplayDiff {
 }
 
 /// Whether a run shows the failure that a reproducer has recorded, or passes as that one did.
-pub(crate) fn has_same_verdict(reproducer: &Reproducer, outcome: &Outcome) -> bool {
+pub fn has_same_verdict(reproducer: &Reproducer, outcome: &Outcome) -> bool {
     match (&reproducer.verdict, outcome.failure()) {
         (Some(was), Some(is)) => was.recurs_as(&is),
         (was, is) => was.is_none() && is.is_none(),
@@ -187,5 +186,22 @@ fn likely_reason(reproducer: &Reproducer, outcome: &Outcome) -> String {
         "the file was edited, or seedstorm or the protocol has changed since it was written".to_owned()
     } else {
         format!("the file was written by seedstorm {:?}, this is {ours}", reproducer.version)
+    }
+}
+
+/// What has changed since a reproducer was written, each as a short sentence. The likeliest causes come first.
+#[derive(Clone, Debug, Default)]
+pub struct Changes {
+    /// Those of the engine, and of files that programs have read.
+    pub likely: Vec<String>,
+    /// Those that a run usually does not notice.
+    pub unlikely: Vec<String>,
+}
+
+impl Changes {
+    /// All of them.
+    #[must_use]
+    pub fn all(&self) -> Vec<String> {
+        [&self.likely[..], &self.unlikely].concat()
     }
 }

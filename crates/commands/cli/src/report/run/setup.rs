@@ -2,13 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use seedstorm_campaign::formats::PROJECTS;
 use serde_json::{Map, Value};
 
 use crate::report::phrases;
 use crate::report::terminal::{Table, TextFormat, TextReport, TextStyle, plural};
-use seedstorm_application::settings::Settings;
-use seedstorm_application::spec::PROTOCOL;
-use seedstorm_application::stored;
 use seedstorm_base::distribution::Distribution;
 use seedstorm_base::ids::{ClientId, NodeId, NodeNames};
 use seedstorm_base::rng::Seed;
@@ -87,7 +85,7 @@ pub(crate) fn configuration(run: &RunSetup<'_>, format: TextFormat) -> String {
 }
 
 impl RunSetup<'_> {
-    pub(crate) fn names(&self) -> NodeNames {
+    pub fn names(&self) -> NodeNames {
         self.runner.node_names(self.scenario)
     }
 
@@ -106,17 +104,10 @@ impl RunSetup<'_> {
         }
         let layout = self.scenario.nodes.layout(self.runner.groups()).unwrap_or_default();
         out.row(&format!("nodes{}", self.drawn_marker("nodes")), &layout_text(&layout, &self.names()));
-        let Ok(Value::Object(settings)) = self.runner.params(self.scenario) else { return };
-        let typed = (self.scenario.protocol == PROTOCOL).then(|| stored::read(&settings).ok()).flatten();
-        let Settings { containers, image_digests, .. } = typed.unwrap_or_default();
-        // The defaults are about clients and servers, which a Compose file need not have.
-        let mut settings = if containers { self.scenario.params.clone() } else { settings };
-        stored::unpin_images(&mut settings);
+        let Ok(Value::Object(mut settings)) = self.runner.params(self.scenario) else { return };
+        let images = PROJECTS.get().take_images(self.scenario, &mut settings);
         out.row("settings", &self.settings("params", &settings));
-        let images: Vec<String> = image_digests.iter().map(|(name, pin)| format!("{name} ({:.19})", pin.id)).collect();
-        if !images.is_empty() {
-            out.row("images", &images.join(", "));
-        }
+        out.row("images", &images.join(", "));
     }
 
     fn settings(&self, section: &str, settings: &Map<String, Value>) -> String {
@@ -296,11 +287,10 @@ impl RunSetup<'_> {
         };
         let delay =
             self.scenario.settle_delay.map(|delay| format!("; messages between recovering nodes take at most {delay}"));
-        let settings = stored::read(&self.scenario.params).ok();
-        let at_most = if settings.as_ref().is_some_and(|it| it.quiet_after.is_some()) { "at most " } else { "" };
+        let testing = self.runner.testing(self.scenario);
+        let at_most = if testing.may_end_faults_early { "at most " } else { "" };
         let phases = format!("{at_most}{run_for} with faults{then}{outside}{}", delay.unwrap_or_default());
-        let is_suite = settings.is_some_and(|it| it.suite);
-        out.row("phases", if is_suite { "the tests decide how long the run lasts" } else { &phases });
+        out.row("phases", if testing.is_suite { "the tests decide how long the run lasts" } else { &phases });
         if let Expect::Violates(property) = &self.scenario.expect {
             out.row("expected", &format!("{property} is violated"));
         }

@@ -76,7 +76,7 @@ pub(super) fn add_notes(out: &mut TextReport, runner: &dyn Runner, scenario: &Sc
     }
 }
 
-pub(super) fn add_restarts(out: &mut TextReport, outcome: &Outcome) {
+pub fn add_restarts(out: &mut TextReport, outcome: &Outcome) {
     outcome.restarts.iter().for_each(|it| out.row_in(TextStyle::Warning, "warning", &restarts::of_run(it)));
 }
 

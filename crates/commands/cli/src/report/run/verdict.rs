@@ -86,14 +86,14 @@ pub fn text(runner: &dyn Runner, verdict: &RunVerdict, outcome: &Outcome, format
 }
 
 /// Says what a passing run of this scenario shows even if it has evaluated no invariant.
-pub(crate) fn absences(runner: &dyn Runner, scenario: &Scenario) -> Vec<String> {
+pub fn absences(runner: &dyn Runner, scenario: &Scenario) -> Vec<String> {
     let facts = scenario.never.iter().map(|fact| format!("{fact} never happened"));
     let checks = scenario.checks.iter().filter(|name| holds_unless_seen(runner, name));
     facts.chain(checks.map(|name| format!("{name} held"))).collect()
 }
 
 /// As [`text`], with what the scenario knows: the names of nodes, and the events that must not happen.
-pub(crate) fn text_in(
+pub fn text_in(
     (runner, scenario): (&dyn Runner, &Scenario),
     verdict: &RunVerdict,
     outcome: &Outcome,
@@ -172,7 +172,7 @@ pub(super) fn title(outcome: &Outcome) -> Option<&str> {
 }
 
 /// The kind of the evidence, or an empty string if the title of the answer says as much.
-pub(crate) fn subtitle(evidence: &Evidence) -> &str {
+pub fn subtitle(evidence: &Evidence) -> &str {
     match FailureCause::of(evidence) {
         FailureCause::Exit { .. } | FailureCause::SuiteTest { .. } => "",
         _ if evidence.kind == SERVICE_ENDED => "",

@@ -1,23 +1,45 @@
 //! The names of the cells of any sweep, and the routes and notes of a sweep over an application.
 
-mod notes;
-
 use super::conditions;
 use super::words::protocol_words;
 use crate::report::history::explanation::shorten_middle;
 use crate::report::terminal::{plural, visible};
+use crate::sweep::application::condition;
 use crate::sweep::axis::Axis;
+use crate::sweep::chart_spec::{ChartSpec, Kind};
 use crate::sweep::design::Design;
 use crate::sweep::results::Results;
 use crate::sweep::wire::{Part, calls_to};
-pub(crate) use notes::notes;
-use seedstorm_campaign::application_grid::condition;
+use seedstorm_campaign::slot::{General, Slot};
+
+/// What the reports of a sweep over an application have of their own.
+pub trait ApplicationReports: Sync {
+    /// What it could not measure, and why.
+    fn notes(&self, _results: &Results) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// The charts that it has if its file defines none.
+    fn chart_specs(&self, _results: &Results, _kind: Kind) -> Vec<ChartSpec> {
+        Vec::new()
+    }
+}
+
+impl ApplicationReports for General {}
+
+pub static APPLICATION_REPORTS: Slot<dyn ApplicationReports> = Slot::new(&General);
+
+/// Returns the notes about the traffic of programs. A sweep over a state machine has none.
+pub(crate) fn notes(results: &Results) -> Vec<String> {
+    let of_tcp = results.header.design.tcp_note().map(str::to_owned);
+    of_tcp.into_iter().chain(APPLICATION_REPORTS.get().notes(results)).collect()
+}
 
 /// The label of `kill_every=0s`.
 pub(super) const NEVER: &str = "never";
 
 /// Returns a name with at most this many characters, all of which can be shown in a terminal and in XML.
-pub(super) fn short_name(name: &str, most: usize) -> String {
+pub fn short_name(name: &str, most: usize) -> String {
     shorten_middle(&visible(name).replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}"), most)
 }
 
@@ -38,7 +60,7 @@ fn has_column(design: &Design, axis: &Axis) -> bool {
 }
 
 /// Returns the names of the axes that have more than one point.
-pub(super) fn varied(design: &Design) -> Vec<&str> {
+pub fn varied(design: &Design) -> Vec<&str> {
     let mut names = Vec::new();
     for axis in &design.vary {
         if axis.points.len() > 1 {
@@ -69,7 +91,7 @@ fn turn(design: &Design, at: &[String]) -> Option<String> {
 }
 
 /// Names a cell in a sentence, such as "db.latency 10ms, RETRIES 2".
-pub(super) fn cell_name(design: &Design, at: &[String]) -> String {
+pub fn cell_name(design: &Design, at: &[String]) -> String {
     let own = design.vary.iter().zip(at).filter(|(axis, _)| has_column(design, axis));
     let own = own.map(|(axis, own)| format!("{} {}", axis.name, label(&axis.name, own)));
     let turn = design.has_turns().then(|| turn(design, at).unwrap_or_else(|| "no fault".to_owned()));
@@ -103,18 +125,18 @@ pub(super) fn part_name(part: &Part) -> String {
 }
 
 /// Returns the value of a figure in the first cell, or zero.
-pub(super) fn first_value(results: &Results, part: Option<&Part>, figure: &str) -> f64 {
+pub fn first_value(results: &Results, part: Option<&Part>, figure: &str) -> f64 {
     let Some(cell) = results.cells.first() else { return 0.0 };
     if let Some(figure) = cell.figure_of(part, figure) { figure.value } else { 0.0 }
 }
 
 /// Returns whether a figure is above zero in some cell.
-pub(super) fn occurs(results: &Results, part: Option<&Part>, figure: &str) -> bool {
+pub fn occurs(results: &Results, part: Option<&Part>, figure: &str) -> bool {
     results.cells.iter().any(|cell| matches!(cell.figure_of(part, figure), Some(figure) if figure.value > 0.0))
 }
 
 /// Returns the services that other services call.
-pub(super) fn called_services(results: &Results) -> Vec<&str> {
+pub fn called_services(results: &Results) -> Vec<&str> {
     let mut services = Vec::new();
     for part in results.parts() {
         if let Part::Link([_, callee]) = part

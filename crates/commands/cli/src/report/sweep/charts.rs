@@ -1,7 +1,6 @@
 //! The charts of a sweep, drawn from its results: figures over a setting, with theory and published values.
 
 mod application;
-mod application_selection;
 mod caption;
 mod course;
 mod selection;
@@ -12,6 +11,7 @@ use serde_json::{Map, Value};
 
 use super::words::{axis_words, protocol_words};
 use crate::report::chart::{self, Body, Chart, Heat, Point, PublishedValue, Scale, Series};
+use crate::sweep::application::condition;
 use crate::sweep::axis::{self, Axis};
 use crate::sweep::cell::{Cell, Figure, TAIL_LENGTH, tail_share};
 use crate::sweep::chart_spec::{ChartSpec, Kind, Published, Side};
@@ -22,10 +22,9 @@ use crate::sweep::theory::{Theory, usual_theory};
 use crate::sweep::unit_of;
 use crate::sweep::wire::Part;
 use seedstorm_base::suggest::unknown_name;
-use seedstorm_campaign::application_grid::condition;
 use seedstorm_campaign::runner::Runner;
-pub use selection::chart_specs;
-pub(super) use selection::{FEATURED, MAIN_RANK_MAX, featured_and_rest, headlines, misleading_uptime, rank};
+pub use selection::{FEATURED, chart_specs};
+pub(super) use selection::{MAIN_RANK_MAX, featured_and_rest, headlines, misleading_uptime, rank};
 
 /// A point with its measured and its predicted value.
 #[derive(Clone, Debug, PartialEq, Serialize)]

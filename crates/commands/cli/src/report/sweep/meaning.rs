@@ -1,10 +1,10 @@
 //! What a metric means in one sweep: with its deadline, and without the end of the faults if its runs end there.
 
+use seedstorm_campaign::runner::PROGRAM;
 use serde_json::Value;
 
 use crate::sweep::design::Design;
 use crate::sweep::sample::{Metric, RECOVERY};
-use seedstorm_application::spec::PROTOCOL;
 use seedstorm_base::json;
 use seedstorm_base::time::Span;
 use seedstorm_model::workload::ClientPolicy;
@@ -15,7 +15,7 @@ pub(super) const LIVENESS_CHECK: &str = "the length of the liveness check that f
 
 /// Returns whether the runs end with that check. Those of programs only wait until the system works again.
 pub(super) fn has_liveness_check(design: &Design) -> bool {
-    design.scenario["protocol"] != PROTOCOL
+    design.scenario["protocol"] != PROGRAM
 }
 
 /// Describes a metric for the runs of this design.

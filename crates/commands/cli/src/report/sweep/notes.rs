@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use seedstorm_campaign::runner::PROGRAM;
 use serde_json::Value;
 
 use super::application::occurs;
@@ -17,7 +18,6 @@ use crate::sweep::cell::Cell;
 use crate::sweep::design::{Design, is_part_of};
 use crate::sweep::results::Results;
 use crate::sweep::sample::{RECOVERY, metric_of};
-use seedstorm_application::spec::PROTOCOL;
 use seedstorm_base::distribution::Distribution;
 use seedstorm_base::json;
 use seedstorm_base::time::Span;
@@ -53,7 +53,7 @@ pub(super) fn has_only_delays(design: &Design) -> bool {
                 || ["faults", "network.loss"].iter().any(|it| is_part_of(path_of(path), it)))
     };
     let is_calm = |scenario: &Value| {
-        scenario["protocol"] != PROTOCOL
+        scenario["protocol"] != PROGRAM
             && random_faults(scenario).is_empty()
             && [&scenario["faults"]["timeline"], &scenario["network"]["loss"]].iter().all(|it| it.is_null())
     };

@@ -1,15 +1,14 @@
 //! The HTML page of a sweep, one self-contained file: charts, figures, differences from theory, the scenario, and the
 //! command that reproduces it.
 
-mod application;
 mod comparisons;
-mod service_map;
 
 use std::fmt::{self, Write};
 
+use seedstorm_campaign::slot::Slot;
 use serde_json::Value;
 
-use super::application::{cell_columns, cell_labels, grid_text, label, varied};
+use super::application::{self, cell_columns, cell_labels, grid_text, label, varied};
 use super::charts::{DrawnChart, featured_and_rest, figure_words, headlines, rank};
 use super::figures::Notation;
 use super::meaning::meaning;
@@ -46,17 +45,42 @@ pub fn html(name: &str, results: &Results, charts: &[RenderedChart]) -> String {
     page
 }
 
-struct Page<'a> {
+pub struct Page<'a> {
     name: &'a str,
-    results: &'a Results,
-    charts: &'a [RenderedChart],
+    pub results: &'a Results,
+    pub charts: &'a [RenderedChart],
 }
 
 const STYLE: &str = include_str!("page.css");
 
+/// The parts of a page that only the sweep of an application has.
+#[derive(Clone, Copy, Debug)]
+pub enum ApplicationPart {
+    Style,
+    /// What comes before the charts.
+    Overview,
+    ChartsByDependency,
+    RoutesAndLinks,
+}
+
+pub type WriteApplicationPart = fn(ApplicationPart, &Page<'_>, &mut String) -> fmt::Result;
+
+pub static APPLICATION_PARTS: Slot<WriteApplicationPart> = Slot::new(&((|_, _, _| Ok(())) as WriteApplicationPart));
+
 impl Page<'_> {
     fn is_application(&self) -> bool {
         self.results.header.design.application.is_some()
+    }
+
+    fn write_part(&self, page: &mut String, part: ApplicationPart) -> fmt::Result {
+        if self.is_application() { APPLICATION_PARTS.get()(part, self, page) } else { Ok(()) }
+    }
+
+    fn write_notes(&self, page: &mut String) -> fmt::Result {
+        for note in application::notes(self.results) {
+            writeln!(page, "<p class=\"note\"><b>Note:</b> {}.</p>", Escaped(note))?;
+        }
+        Ok(())
     }
 
     fn write_head(&self, page: &mut String) -> fmt::Result {
@@ -65,8 +89,9 @@ impl Page<'_> {
         writeln!(page, "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">")?;
         writeln!(page, "<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">")?;
         writeln!(page, "<link rel=\"icon\" href=\"data:,\">\n<title>{name}: seedstorm sweep</title>")?;
-        let more_style = if self.is_application() { application::STYLE } else { "" };
-        writeln!(page, "<style>\n{STYLE}{more_style}</style>\n</head>\n<body>\n<p class=\"name\">Sweep {name}</p>")?;
+        write!(page, "<style>\n{STYLE}")?;
+        self.write_part(page, ApplicationPart::Style)?;
+        writeln!(page, "</style>\n</head>\n<body>\n<p class=\"name\">Sweep {name}</p>")?;
         let (question, rest) = question(&header.design);
         writeln!(page, "<h1>{}<span>{}</span></h1>", Escaped(question), Escaped(rest))?;
         let runs: u64 = cells.iter().map(|cell| cell.seeds).sum();
@@ -96,20 +121,17 @@ impl Page<'_> {
         let design = &self.results.header.design;
         self.write_head(page)?;
         self.write_notes(page)?;
-        if self.is_application() {
-            self.write_overview(page)?;
-        }
+        self.write_part(page, ApplicationPart::Overview)?;
         let [featured, rest] = featured_and_rest(self.results, self.charts);
         if design.is_one_at_a_time() && design.charts.is_empty() {
-            self.write_charts_by_dependency(page)?;
+            self.write_part(page, ApplicationPart::ChartsByDependency)?;
         } else {
             self.write_charts(page, &featured, &rest)?;
         }
         comparisons::write_theory(page, self.results, self.charts)?;
         comparisons::write_published(page, self.results, self.charts)?;
         self.table(page, &[featured, rest].concat())?;
-        self.write_parts(page, false)?;
-        self.write_parts(page, true)?;
+        self.write_part(page, ApplicationPart::RoutesAndLinks)?;
         self.write_violations(page)?;
         self.write_metrics(page)?;
         self.write_provenance(page)?;
@@ -117,7 +139,7 @@ impl Page<'_> {
         writeln!(page, "</body>\n</html>")
     }
 
-    fn write_charts(&self, page: &mut String, featured: &[&RenderedChart], rest: &[&RenderedChart]) -> fmt::Result {
+    pub fn write_charts(&self, page: &mut String, featured: &[&RenderedChart], rest: &[&RenderedChart]) -> fmt::Result {
         if self.charts.iter().any(|chart| chart.svg.is_none()) {
             return writeln!(page, "<p>No charts: {}.</p>", Escaped(ChartError::NotBuilt));
         }
@@ -165,7 +187,7 @@ impl Page<'_> {
     }
 
     /// Writes a table with these figures for each cell. They are those of a route or a link if `part` names one.
-    fn write_figures(&self, page: &mut String, part: Option<&Part>, figures: &[String]) -> fmt::Result {
+    pub fn write_figures(&self, page: &mut String, part: Option<&Part>, figures: &[String]) -> fmt::Result {
         let design = &self.results.header.design;
         write!(page, "<div class=\"wide\" tabindex=\"0\"><table><thead><tr>")?;
         for column in cell_columns(design) {

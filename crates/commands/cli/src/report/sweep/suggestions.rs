@@ -2,12 +2,12 @@
 
 use std::path::Path;
 
+use seedstorm_campaign::runner::PROGRAM;
 use serde::Serialize;
 
 use super::flat_curves::Curve;
 use crate::sweep::prepared::{PreparedSweep, related_to};
 use crate::sweep::results::Results;
-use seedstorm_application::spec::PROTOCOL;
 use seedstorm_campaign::shipped;
 
 /// How many built-in sweeps are named.
@@ -53,7 +53,7 @@ fn search_for_the_bug(results: &Results) -> Option<Suggestion> {
     let (bug, protocol) = (design.scenario["bug"].as_str()?, design.scenario["protocol"].as_str()?);
     let is_found = results.cells.iter().any(|cell| !cell.broke.is_empty());
     // The built-in scenarios do not have the bugs that a file defines for its programs.
-    let is_own = protocol == PROTOCOL || !design.scenario["params"]["bugs"].is_null();
+    let is_own = protocol == PROGRAM || !design.scenario["params"]["bugs"].is_null();
     if is_found || is_own || shipped::protocol(Path::new(protocol)).is_none() {
         return None;
     }

@@ -2,7 +2,7 @@
 
 use crate::settings::{PlainFault, REPAIR, fault_kind};
 use crate::sweep::design::Design;
-use seedstorm_application::spec::PROTOCOL;
+use seedstorm_campaign::runner::PROGRAM;
 use seedstorm_campaign::shipped;
 
 /// The name of a protocol in a sentence.
@@ -33,7 +33,7 @@ pub(super) fn protocol_among<'a>(design: &'a Design, is_shown: &dyn Fn(usize, us
     }
     protocols.dedup();
     let [only] = protocols[..] else { return None };
-    only.as_str().filter(|&name| name != PROTOCOL).map(protocol_words)
+    only.as_str().filter(|&name| name != PROGRAM).map(protocol_words)
 }
 
 /// What an axis varies, such as "time between crashes" for `faults.crash.every`.

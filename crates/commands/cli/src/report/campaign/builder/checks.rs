@@ -1,4 +1,4 @@
-//! Gives each invariant, assertion, test and route of a scenario its one status.
+//! Gives each invariant, assertion and test of a scenario its one status.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +6,6 @@ use seedstorm_campaign::campaign::{Finding, ScenarioResults};
 use seedstorm_kernel::sim::{ENDLESS, PANIC};
 use seedstorm_model::orchestrator::{Assertion, AssertionKind};
 
-use super::routes;
 use super::statistics::how_often;
 use crate::report::campaign::entry::Subject;
 use crate::report::campaign::report::{Check, Status};
@@ -24,7 +23,7 @@ pub(super) fn of_scenario(scenario: &ScenarioResults) -> Vec<Check<'_>> {
     let mut others: BTreeSet<&str> = tally.findings.iter().map(Finding::name).chain([PANIC, ENDLESS]).collect();
     others.retain(|name| all.iter().all(|check| check.name != *name));
     all.extend(others.into_iter().map(|name| of_property(name, Status::Passed, String::new())));
-    all.extend(scenario.calls.iter().flat_map(routes::checks));
+
     all
 }
 

@@ -1,45 +1,32 @@
 //! Derives the entries of a report from the results of a campaign.
 
 use seedstorm_base::ids::NodeNames;
-use seedstorm_campaign::campaign::answer::Answer;
-use seedstorm_campaign::campaign::call_summary::FindingGroup;
-use seedstorm_campaign::campaign::suite::{Disturbance, is_injected};
+use seedstorm_campaign::campaign::suite::is_injected;
 use seedstorm_campaign::campaign::{
     Artifacts, CampaignVerdict, CorpusCase, CorpusStatus, CoverageGap, DeterminismCheck, Finding, Results,
     ScenarioResults, UnusableFile,
 };
-use seedstorm_kernel::sim::FailureKind;
-use seedstorm_model::failure::REASON;
 use seedstorm_model::label::Label;
-use seedstorm_oracle::results::Gap;
 
-use super::failed_tests::{self, Failing};
+use super::added::REPORT_SECTIONS;
+use super::skipped_tests;
 use super::statistics::how_often;
-use super::{calls, explored, has_answers, store};
+use super::{explored, has_answers};
 use crate::report::campaign::entry::{Content, Entry, Kind, Section, Subject};
 use crate::report::run::message;
 use crate::report::run::verdict::{subtitle, with_names};
-use crate::report::terminal::{clipped, count, plural, without_colours};
+use crate::report::terminal::{clipped, count, plural};
 
 const INJECTED_IN_GATE: Section = Section {
     heading: "Injected errors that reached the tests",
     advice: "These tests failed with an error that a fault injected, and not with a wrong result. If they expect \
         every request to succeed, run them with `seedstorm test` instead, or make them retry.",
 };
-const INJECTED: Section = Section { heading: "These met an injected error, and got no wrong result", advice: "" };
-const OBSTACLES: Section = Section { heading: "Likely causes of tests that always fail or are skipped", advice: "" };
-
-/// How many further routes the first line of a warning names.
-const NAMED_ROUTES: usize = 3;
 
 /// All entries of a scenario. The most important come first.
 pub(super) fn of_scenario(scenario: &ScenarioResults) -> Vec<Entry<'_>> {
     let tally = &scenario.tally;
-    let violations = calls::violations(scenario);
-    let mut all: Vec<Entry<'_>> = violations.iter().map(|group| of_broken_call(group, scenario)).collect();
-    all.extend(of_failed_runs(scenario));
-    let unconfirmed = calls::unconfirmed(scenario);
-    all.extend(unconfirmed.iter().map(|group| Entry { kind: Kind::Unconfirmed, ..of_broken_call(group, scenario) }));
+    let mut all = of_failed_runs(scenario);
     all.extend(of_nondeterminism(&scenario.recheck));
     all.extend(scenario.missing.iter().map(of_gap));
     if let Some(model) = &scenario.explored {
@@ -48,24 +35,8 @@ pub(super) fn of_scenario(scenario: &ScenarioResults) -> Vec<Entry<'_>> {
         all.extend(is_cut_short.then(|| Entry::remark(Kind::Unknown, explored::verdict(scenario, model))));
         all.extend(tally.expected.iter().map(|it| Entry { kind: Kind::Expected, ..of_finding(it, scenario) }));
     }
-    for finding in tally.suite.iter().flat_map(|suite| &suite.injected) {
-        let summary = format!("met an injected error: {}", finding.first.evidence.get(REASON).unwrap_or_default());
-        all.push(Entry { kind: Kind::Warning, section: Some(INJECTED), summary, ..of_finding(finding, scenario) });
-    }
-    let obstacles = failed_tests::obstacles(scenario);
-    all.extend(obstacles.map(|text| Entry { section: Some(OBSTACLES), ..Entry::remark(Kind::Obstacle, text) }));
-    all.extend(calls::warnings(scenario).iter().map(|group| of_similar_warnings(group, scenario)));
-    let mut add = |kind, texts: Vec<String>| all.extend(texts.iter().map(|text| Entry::remark(kind, text)));
-    add(Kind::Note, failed_tests::skip_notes(scenario));
-    add(Kind::Outdated, scenario.outdated_entries());
-    // Without any service, there would be no call to break even if the tests reached the application over the network.
-    let helps = |gap: &&Gap| **gap != Gap::InProcess || scenario.node_names.len() != 1;
-    let gaps = scenario.calls.iter().flat_map(|calls| &calls.gaps).filter(helps);
-    add(Kind::Note, gaps.map(ToString::to_string).collect());
-    add(Kind::Coverage, calls::coverage(scenario));
-    add(Kind::Incomplete, Vec::from_iter(calls::incomplete_text(scenario)));
-    add(Kind::TooFew, scenario.too_few.iter().map(ToString::to_string).collect());
-    add(Kind::Accepted, calls::accepted(scenario).into_iter().map(str::to_owned).collect());
+    all.extend(skipped_tests::skip_notes(scenario).iter().map(|text| Entry::remark(Kind::Note, text)));
+    all.extend(scenario.too_few.iter().map(|few| Entry::remark(Kind::TooFew, few)));
     all
 }
 
@@ -92,21 +63,17 @@ pub(super) fn of_corpus_case(case: &CorpusCase) -> Entry<'_> {
     Entry { subject: Subject::File(&case.file), title: case.file.clone(), replay, ..Entry::remark(kind, case) }
 }
 
-fn of_failed_runs(scenario: &ScenarioResults) -> Vec<Entry<'_>> {
-    let tally = &scenario.tally;
-    let mut findings: Vec<&Finding> = tally.findings.iter().collect();
-    let failing = |finding: &Finding| tally.suite.is_some().then(|| Failing::of(finding, tally));
-    findings.sort_by_key(|finding| (failing(finding), is_injected(&finding.first.evidence)));
-    let section = |finding: &Finding| {
-        failing(finding).map(Failing::section).or(is_injected(&finding.first.evidence).then_some(INJECTED_IN_GATE))
-    };
+pub fn of_failed_runs(scenario: &ScenarioResults) -> Vec<Entry<'_>> {
+    let mut findings: Vec<&Finding> = scenario.tally.findings.iter().collect();
+    findings.sort_by_key(|finding| is_injected(&finding.first.evidence));
+    let section = |finding: &Finding| is_injected(&finding.first.evidence).then_some(INJECTED_IN_GATE);
     findings.into_iter().map(|it| Entry { section: section(it), ..of_finding(it, scenario) }).collect()
 }
 
-/// The entry of the runs that have failed in one way. Its details are about the shortest of them.
-fn of_finding<'a>(finding: &'a Finding, scenario: &'a ScenarioResults) -> Entry<'a> {
-    let Finding { first, cheapest, kept, .. } = finding;
-    let mut entry = Entry {
+/// What the entry of any finding has.
+pub fn bare<'a>(finding: &'a Finding, scenario: &'a ScenarioResults) -> Entry<'a> {
+    let cheapest = &finding.cheapest;
+    Entry {
         kind: Kind::Failure(finding.shape.fault),
         subject: Subject::Property(finding.name()),
         title: finding.title().to_owned(),
@@ -119,13 +86,13 @@ fn of_finding<'a>(finding: &'a Finding, scenario: &'a ScenarioResults) -> Entry<
         count: finding.count,
         example: Some(cheapest.seed),
         ..Entry::default()
-    };
-    if scenario.tally.suite.is_some() {
-        kept.iter().for_each(|kept| entry.add_files(kept));
-        add_disturbance(&mut entry, finding);
-        return entry;
     }
-    store::advice(finding, scenario).into_iter().for_each(|advice| entry.add_text("advice", advice));
+}
+
+/// The entry of the runs that have failed in one way. Its details are about the shortest of them.
+fn of_finding<'a>(finding: &'a Finding, scenario: &'a ScenarioResults) -> Entry<'a> {
+    let (Finding { first, cheapest, kept, .. }, mut entry) = (finding, bare(finding, scenario));
+    REPORT_SECTIONS.get().advice(finding, scenario).into_iter().for_each(|advice| entry.add_text("advice", advice));
     kept.iter().for_each(|kept| add_artifacts(&mut entry, kept));
     if let Some(model) = &scenario.explored {
         return Entry { steps: &model.story, seeds: &[], ..entry };
@@ -144,7 +111,7 @@ fn of_finding<'a>(finding: &'a Finding, scenario: &'a ScenarioResults) -> Entry<
 }
 
 /// Adds the files of a failed run, and what explaining and shrinking it have shown.
-pub(in crate::report::campaign) fn add_artifacts(entry: &mut Entry<'_>, kept: &Artifacts) {
+pub fn add_artifacts(entry: &mut Entry<'_>, kept: &Artifacts) {
     entry.add_files(kept);
     entry.answer.effects.extend(kept.tight_timeout.iter().map(|it| ("likely cause".to_owned(), it.to_string())));
     // Shrinking moves and removes faults, so its reason does not describe the run of the reproducer.
@@ -161,66 +128,7 @@ pub(in crate::report::campaign) fn add_artifacts(entry: &mut Entry<'_>, kept: &A
     }
 }
 
-/// The least disturbance is the cause of a failed test, and was established with more runs than a diagnosis makes.
-fn add_disturbance(entry: &mut Entry<'_>, finding: &Finding) {
-    if let Some(why) = finding.kept.as_ref().and_then(|kept| kept.why.clone()) {
-        (entry.answer.cause, entry.is_reduced) = (why, true);
-    }
-    if finding.disturbance() != Some(Disturbance::AlwaysFails) {
-        entry.add_text("seeds", format!("{}; `--seed {}` repeats the first", entry.seed_list(), finding.first.seed));
-    }
-}
-
-fn of_broken_call<'a>(group: &FindingGroup<'a>, scenario: &ScenarioResults) -> Entry<'a> {
-    let first = group.0[0];
-    let kept = scenario.call_report(first.reproducer.as_deref());
-    let mut messages: Vec<(String, String)> = group.rows();
-    messages.iter_mut().for_each(|(_, text)| *text = without_colours(text));
-    let is_command = |row: &(String, String)| matches!(Label::of(row), Some(Label::Replay | Label::Intended));
-    let rest = messages.split_off(messages.iter().position(is_command).unwrap_or_default());
-    let mut rest =
-        rest.iter().map(|row| if is_command(row) { Content::Command } else { Content::Text }.row(&row.0, &row.1));
-    let mut entry = Entry {
-        kind: if first.rule.is_warning() { Kind::Warning } else { Kind::Failure(FailureKind::Safety) },
-        subject: Subject::Route(&first.route),
-        title: group.title(),
-        summary: first.summary.clone(),
-        subtitle: if first.view.is_some() { first.summary.clone() } else { String::new() },
-        is_brief: first.rule.is_brief(),
-        answer: Answer {
-            messages,
-            race: first.view.clone(),
-            ..kept.and_then(|kept| kept.diagnosis.clone()).unwrap_or_default()
-        },
-        replay: rest.next(),
-        ..Entry::default()
-    };
-    message::take_fault_as_cause(&mut entry.answer);
-    match kept {
-        Some(kept) => entry.add_files(kept),
-        None => entry.rows.extend(first.reproducer.iter().map(|path| Content::Reproducer.row("reproducer", path))),
-    }
-    entry.rows.extend(rest);
-    entry
-}
-
-fn of_similar_warnings<'a>(group: &FindingGroup<'a>, scenario: &ScenarioResults) -> Entry<'a> {
-    let parts: Vec<Entry<'a>> = group.0.iter().map(|&it| of_broken_call(&FindingGroup(vec![it]), scenario)).collect();
-    let (mut entry, rule) = (parts[0].clone(), group.0[0].rule);
-    let routes: Vec<&str> = group.0.iter().take(1 + NAMED_ROUTES).map(|finding| &*finding.route).collect();
-    if rule.is_noisy() {
-        entry.title = format!("{} in {}", rule.name(), plural(parts.len() as u64, "route"));
-        entry.summary = routes.join(", ");
-    } else if routes.len() > 1 {
-        entry.summary += &format!("; also in {}", routes[1..].join(", "));
-    }
-    if parts.len() > 1 + NAMED_ROUTES {
-        entry.summary += &format!(" and {}", plural((parts.len() - 1 - NAMED_ROUTES) as u64, "more route"));
-    }
-    Entry { parts, ..entry }
-}
-
-fn of_nondeterminism(recheck: &DeterminismCheck) -> Option<Entry<'_>> {
+pub fn of_nondeterminism(recheck: &DeterminismCheck) -> Option<Entry<'_>> {
     let mut entry = Entry { subject: Subject::Determinism, ..Entry::remark(Kind::Nondeterminism, "") };
     for difference in &recheck.differed {
         entry.add_text(Kind::Nondeterminism.word(), format!("seed {}: {}", difference.seed, difference.what));
@@ -236,7 +144,7 @@ fn of_nondeterminism(recheck: &DeterminismCheck) -> Option<Entry<'_>> {
     Some(entry)
 }
 
-fn of_gap(gap: &CoverageGap) -> Entry<'_> {
+pub fn of_gap(gap: &CoverageGap) -> Entry<'_> {
     let subject =
         if let CoverageGap::Assertion { name, .. } = gap { Subject::Property(name) } else { Subject::Coverage };
     // Every built-in client has `get` and `put`. This form is valid in JSON and in YAML.

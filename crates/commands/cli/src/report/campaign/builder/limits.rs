@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use seedstorm_campaign::campaign::{MissingPair, RunWarning, ScenarioResults};
 
+use super::added::REPORT_SECTIONS;
 use super::statistics::branch_count;
-use super::{explored, restarts, store};
+use super::{explored, restarts};
 use crate::report::campaign::entry::{Content, Severity};
 use crate::report::campaign::report::Limit;
 use crate::report::terminal::{count, plural};
@@ -43,7 +44,7 @@ pub(super) fn of_scenario(scenario: &ScenarioResults, company: Company) -> Vec<L
         let text = format!("{} of the guided search had no verdict; the first: {why}", branch_count(*branches));
         all.push(Limit::warning("note", text));
     }
-    all.extend(store::limits(scenario));
+    all.extend(REPORT_SECTIONS.get().limits(scenario));
     all.extend(explored::limits(scenario));
     let notes = scenario.gives_up.iter().chain(&scenario.slowdowns).chain(&scenario.blind_spot);
     all.extend(notes.map(|text| Limit::note("note", text)));

@@ -1,12 +1,11 @@
 //! The figures of a scenario's report: what has run, and the tables of what the runs have reached.
 
-use seedstorm_application::large_suite::Extent;
 use seedstorm_base::digits::one_or_many;
 use seedstorm_campaign::campaign::stats::interval;
 use seedstorm_campaign::campaign::{CoverageGap, DeterminismCheck, ScenarioResults};
 
-use super::{calls, checks, failed_tests, routes};
-use crate::report::campaign::report::{Check, Overview, Status, Tables};
+use super::checks;
+use crate::report::campaign::report::{Check, Overview, Routes, Status, Tables};
 use crate::report::ledger;
 use crate::report::terminal::{Table, TextStyle, count, plural, short_duration};
 
@@ -26,22 +25,16 @@ pub(super) fn overview(scenario: &ScenarioResults) -> Overview {
     }
 }
 
-/// How many seeds have failed, with the branches and the violations of broken calls if there are any.
+/// How many seeds have failed, with the branches if there are any.
 fn failed_runs(scenario: &ScenarioResults) -> String {
     let (seeds, branches) = (scenario.tally.failures(), scenario.tally.failed_branches());
-    let violations = calls::violations(scenario).len() as u64;
-    let parts = [
-        (seeds > 0 || violations == 0).then(|| count(seeds)),
-        (branches > 0).then(|| branch_count(branches)),
-        (violations > 0).then(|| plural(violations, "violation")),
-    ];
-    parts.into_iter().flatten().collect::<Vec<_>>().join(" + ")
+    if branches > 0 { format!("{} + {}", count(seeds), branch_count(branches)) } else { count(seeds) }
 }
 
 /// What has run, as labelled lines. A line without a label continues the one before it.
 pub(super) fn lines(scenario: &ScenarioResults) -> Vec<(&'static str, String)> {
     let tally = &scenario.tally;
-    if scenario.explored.is_some() || tally.suite.is_some() && tally.runs == 0 {
+    if scenario.explored.is_some() {
         return Vec::new();
     }
     let ranges: Vec<String> = scenario.seeds.iter().map(|&[from, to]| seed_range(from, to)).collect();
@@ -51,12 +44,7 @@ pub(super) fn lines(scenario: &ScenarioResults) -> Vec<(&'static str, String)> {
         _ => format!(" ({})", ranges.join(", ")),
     };
     let mut lines = vec![("seeds", format!("{}{seeds}", count(tally.runs)))];
-    let extent = match &scenario.extent {
-        Some(Extent::Aimed) => Some("most seeds end with the test that they delay; seed 0 runs all tests"),
-        Some(Extent::Begun(_)) if tally.runs == 1 => Some("seed 0 may end after the first tests"),
-        _ => None,
-    };
-    lines.extend(extent.map(|text| ("", text.to_owned())));
+
     let length = format!("{} of virtual time, {}", short_duration(tally.lasted), plural(tally.events, "event"));
     lines.push(("simulated", length));
     if let Some(guided) = scenario.guided.as_ref().filter(|guided| guided.moments > 0) {
@@ -73,9 +61,7 @@ pub(super) fn lines(scenario: &ScenarioResults) -> Vec<(&'static str, String)> {
         let after = short_duration(slowest.after);
         lines.push(("recovery", format!("at most {after} after the faults stopped (seed {})", slowest.seed)));
     }
-    if tally.suite.is_some() {
-        lines.push(("tests", failed_tests::counts(tally)));
-    }
+
     lines
 }
 
@@ -111,16 +97,16 @@ pub(super) fn tables(scenario: &ScenarioResults) -> Tables<'_> {
         let evaluated = tally.evaluated.get(&name).map_or("-".to_owned(), |&times| count(times));
         invariants.row(style, vec![name, evaluated, reason]);
     }
-    let faults = ledger::faults(tally.ledger.used());
+
     Tables {
-        faults: (scenario.calls.is_none() || !faults.is_empty()).then_some(faults),
+        faults: Some(ledger::faults(tally.ledger.used())),
         points: ledger::points(&tally.points),
         operations,
         lacks_operation: scenario.missing.iter().any(|gap| matches!(gap, CoverageGap::Operation { .. })),
         invariants,
         assertions: &tally.assertions,
         facts: tally.facts.iter().map(|(name, &times)| (name.as_str(), times)).collect(),
-        routes: scenario.calls.as_ref().map(routes::table).unwrap_or_default(),
+        routes: Routes::default(),
     }
 }
 

@@ -2,13 +2,14 @@
 
 use std::slice::from_ref;
 
-use seedstorm_application::large_suite::Extent;
-use seedstorm_application::spec::PROTOCOL;
 use seedstorm_campaign::campaign::stats::interval;
 use seedstorm_campaign::campaign::{CampaignVerdict, Results, ScenarioResults};
+use seedstorm_campaign::runner::PROGRAM;
 
+use super::added::{REPORT_SECTIONS, Wording};
+use super::skipped_tests;
 use super::statistics::{branch_count, per_cent};
-use super::{calls, explored, failed_tests, limits};
+use super::{explored, limits};
 use crate::report::campaign::report::Verdict;
 use crate::report::ledger::longest_fault;
 use crate::report::terminal::{TextStyle, count, plural};
@@ -58,17 +59,18 @@ fn statement(scenario: &ScenarioResults) -> String {
         return explored::verdict(scenario, model);
     }
     let (rank, tally) = (scenario.verdict(), &scenario.tally);
-    let (word, others, operations) =
-        (style_and_word(rank).1, calls::other_findings(scenario), succeeded(from_ref(scenario)));
-    let so_far = match tally.runs {
-        0 => format!("no {}violation so far", new(scenario)),
-        runs => format!("no {}failure in {}", new(scenario), plural(runs, "seed")),
+    let (word, operations) = (style_and_word(rank).1, succeeded(from_ref(scenario)));
+    let mut wording = Wording {
+        held: confidence_text(tally.failures(), tally.runs),
+        so_far: format!("no failure in {}", plural(tally.runs, "seed")),
+        left_out: String::new(),
+        failed: (word, failures(scenario)),
+        others: String::new(),
     };
+    REPORT_SECTIONS.get().reword(scenario, &mut wording);
+    let Wording { held, so_far, left_out, failed: (word_of_failure, failed), others } = wording;
     match (rank, &tally.expected) {
-        (CampaignVerdict::Incomplete, _) => {
-            let rest = calls::incomplete_text(scenario).unwrap_or_else(|| "not all calls were tried".to_owned());
-            format!("{word}: {so_far}, but {rest}{others}")
-        }
+        (CampaignVerdict::Incomplete, _) => format!("{word}: {so_far}, but {left_out}{others}"),
         (CampaignVerdict::Vacuous, _) => {
             let first = scenario.missing.first().map(|gap| gap.words().what).into_iter();
             let more = (scenario.missing.len() > 1).then(|| format!("and {} more", scenario.missing.len() - 1));
@@ -80,51 +82,14 @@ fn statement(scenario: &ScenarioResults) -> String {
         }
         (CampaignVerdict::Holds, None) => {
             let longest = if tally.suite.is_none() { longest_fault(tally.longest_fault) } else { String::new() };
-            let skips = failed_tests::skip_summary(scenario);
-            format!("HOLDS: {}{longest}{others}{skips}{operations}", what_has_held(scenario))
+            let skips = skipped_tests::skip_summary(scenario);
+            format!("HOLDS: {held}{longest}{others}{skips}{operations}")
         }
-        (CampaignVerdict::Safety, _) if tally.suite.is_some() => {
-            format!("FAILS: {}{others}{operations}", suite_failures(scenario))
-        }
-        _ => format!("{word}: {}{others}{operations}", failures(scenario)),
-    }
-}
-
-/// If findings are accepted, a verdict is only about the others.
-fn new(scenario: &ScenarioResults) -> &'static str {
-    if calls::accepted(scenario).is_empty() { "" } else { "new " }
-}
-
-fn what_has_held(scenario: &ScenarioResults) -> String {
-    let (tally, new) = (&scenario.tally, new(scenario));
-    let seeds = plural(tally.runs, "seed");
-    if tally.suite.as_ref().is_some_and(|suite| !suite.injected.is_empty()) {
-        format!("no wrong result in {seeds}, but injected errors have reached the tests")
-    } else if calls::has_attempts(scenario) {
-        format!("no {new}failure in {seeds}, and no {new}violation with a broken call")
-    } else if !new.is_empty() || scenario.extent == Some(Extent::Aimed) {
-        // Such seeds say nothing about the failure rate of the whole suite.
-        format!("no {new}failure in {seeds}")
-    } else {
-        confidence_text(tally.failures(), tally.runs)
-    }
-}
-
-/// What the findings of a suite are, in the words of its verdict.
-fn suite_failures(scenario: &ScenarioResults) -> String {
-    let violations = calls::violations(scenario).len() as u64;
-    let of_calls = format!("{} with a broken call", plural(violations, "violation"));
-    match violations {
-        0 => failed_tests::summary(&scenario.tally),
-        _ if scenario.tally.findings.is_empty() => of_calls,
-        _ => format!("{of_calls}; {}", failed_tests::summary(&scenario.tally)),
+        _ => format!("{word_of_failure}: {failed}{others}{operations}"),
     }
 }
 
 fn failures(scenario: &ScenarioResults) -> String {
-    if !calls::violations(scenario).is_empty() {
-        return suite_failures(scenario);
-    }
     let of_seeds = confidence_text(scenario.tally.failures(), scenario.tally.runs);
     match scenario.tally.failed_branches() {
         0 => of_seeds,
@@ -135,7 +100,7 @@ fn failures(scenario: &ScenarioResults) -> String {
 /// Says how many operations of a program's clients have succeeded, because a pass with few shows little. It is empty
 /// if these scenarios have no such clients.
 fn succeeded(scenarios: &[ScenarioResults]) -> String {
-    let of_programs = scenarios.iter().filter(|scenario| scenario.protocol == PROTOCOL);
+    let of_programs = scenarios.iter().filter(|scenario| scenario.protocol == PROGRAM);
     let (mut ok, mut all) = (0, 0);
     for counts in of_programs.flat_map(|scenario| scenario.tally.by_operation.values()) {
         ok += counts.ok;
@@ -196,11 +161,7 @@ fn totals(results: &Results) -> String {
         parts.push(plural(failures, "failure"));
         parts.push(plural(sum(|scenario| scenario.tally.findings.len() as u64), "finding"));
     }
-    let points = sum(|scenario| scenario.calls.as_ref().map_or(0, |calls| calls.points.len() as u64));
-    if points > 0 {
-        let violations = plural(sum(|scenario| calls::violations(scenario).len() as u64), "violation");
-        parts.push(format!("{}, {violations}", plural(points, "point")));
-    }
+    parts.extend(REPORT_SECTIONS.get().totals(&results.scenarios));
     if !results.corpus.is_empty() {
         parts.push(format!("{} of {} failed", count(failing), plural(results.corpus.len() as u64, "corpus case")));
         let stale = results.corpus.iter().filter(|case| case.is_stale()).count() as u64;

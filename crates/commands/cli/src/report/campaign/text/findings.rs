@@ -62,7 +62,7 @@ pub(super) fn add_rows<'a>(out: &mut TextReport, rows: impl IntoIterator<Item = 
 }
 
 /// Adds the answer with the command that replays it, which fit on one screen, and then some of the other rows.
-pub(in crate::report::campaign) fn add_answer(out: &mut TextReport, entry: &Entry<'_>, is_shown: fn(&&Row) -> bool) {
+pub fn add_answer(out: &mut TextReport, entry: &Entry<'_>, is_shown: fn(&&Row) -> bool) {
     let replay = entry.replay.as_ref().map(|row| (&*row.label, &*row.text));
     first_screen::add_labelled(out, (&entry.answer, if entry.is_reduced { "why" } else { "cause" }), replay.as_slice());
     add_rows(out, entry.rows.iter().filter(is_shown));

@@ -3,11 +3,11 @@
 use super::ChartBuilder;
 use crate::report::chart::{ALL_REQUESTS, Series};
 use crate::report::sweep::application::{NEVER, called_services, first_value, label, short_name};
+use crate::sweep::application::condition;
 use crate::sweep::axis::{Axis, Unit};
 use crate::sweep::chart_spec::Kind;
 use crate::sweep::design::Design;
 use crate::sweep::wire::{Part, calls_to};
-use seedstorm_campaign::application_grid::condition;
 
 /// How many routes get a line.
 const ROUTES_MAX: usize = 5;

@@ -4,8 +4,9 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::iter;
 
-use super::{application_selection, longest_axis};
+use super::longest_axis;
 use crate::report::chart::Body;
+use crate::report::sweep::application::APPLICATION_REPORTS;
 use crate::report::sweep::flat_curves::Curve;
 use crate::report::sweep::notes::{has_only_delays, is_absent_harm};
 use crate::report::sweep::page::RenderedChart;
@@ -24,7 +25,7 @@ use seedstorm_model::orchestrator::REPORTED;
 const SERIES_MAX: usize = 8;
 
 /// Number of charts that a page shows before it folds the rest.
-pub(in crate::report::sweep) const FEATURED: usize = 4;
+pub const FEATURED: usize = 4;
 
 /// Number of charts that a sweep draws unless the user names metrics. Losses and violations come on top.
 const USUAL_CHARTS: usize = 3;
@@ -101,7 +102,7 @@ pub fn chart_specs(results: &Results) -> Vec<ChartSpec> {
     let kind = if lines > SERIES_MAX && !design.is_one_at_a_time() { Kind::Heat } else { Kind::Lines };
     let own = specs.len();
     if design.application.is_some() && specs.is_empty() {
-        specs = application_selection::chart_specs(results, kind);
+        specs = APPLICATION_REPORTS.get().chart_specs(results, kind);
     } else {
         let mut figures = figures_without_chart(results);
         if design.charts.is_empty() && design.metrics.is_empty() {

@@ -1,0 +1,173 @@
+//! Explains a failed run of programs or services by its differences from a run that passes.
+//!
+//! The failed run is recorded, and then the same seeds without faults. If those fail too, two other seeds follow on the
+//! same boot. If they pass, a few more runs check which faults are to blame.
+
+mod confirmation;
+mod lost_files;
+mod reruns;
+mod source;
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use seedstorm_account::difference::{Cause, Difference, Story, StoryLine};
+use seedstorm_account::{Account, Comparison, Entry};
+use seedstorm_base::rng::Ratio;
+use seedstorm_cli::pipeline::inspector::{DiagnosisRequest, Known};
+use seedstorm_kernel::scenario::ScenarioError;
+use seedstorm_model::property::Violation;
+
+use confirmation::{Check, Verdict};
+pub(crate) use reruns::SharedRuns;
+use reruns::{Reruns, record};
+use seedstorm_campaign::campaign::answer::SourceExcerpt;
+use seedstorm_campaign::chances::FailedRun;
+
+/// How many other seeds are tried if a run fails without faults.
+const OTHER_SEEDS: u64 = 2;
+/// A program may loop forever only when a fault is removed. So the further runs together get this much real time, plus
+/// this multiple of the time of the recorded run.
+const PATIENCE: Duration = Duration::from_secs(60);
+const PATIENCE_FACTOR: u32 = 20;
+
+/// Why a run could not be recorded.
+#[derive(Debug)]
+pub(crate) enum DiagnosisError {
+    /// A setting is invalid.
+    Scenario(ScenarioError),
+    /// The stop flag was set.
+    Interrupted,
+    /// The run had another digest when it was repeated.
+    Nondeterministic,
+}
+
+/// A run without faults that does not have the failure. Other tests may fail in it.
+#[derive(Clone, Debug)]
+pub(crate) struct PassingRun {
+    /// Its account.
+    pub(crate) account: Arc<Account>,
+    /// Whether it has the seeds of the failing run.
+    pub(crate) has_same_seeds: bool,
+}
+
+/// A recorded run, and why it has failed. Secrets are masked.
+#[derive(Clone, Debug)]
+pub(crate) struct Diagnosis {
+    /// The account of the run.
+    pub(crate) failing: Account,
+    /// The run that it is compared with. If none has passed, it is compared with its own earlier part.
+    pub(crate) passing: Option<PassingRun>,
+    /// The story of its violation, if it has one.
+    pub(crate) story: Option<Story>,
+    /// The code of the failed test, if the project has it.
+    pub(crate) source: Option<SourceExcerpt>,
+}
+
+impl Diagnosis {
+    /// The account that the indices named `usual` refer to.
+    pub(crate) fn usual(&self) -> &Account {
+        self.passing.as_ref().map_or(&self.failing, |passing| &passing.account)
+    }
+
+    /// The entry of a line of the story.
+    pub(crate) fn entry(&self, line: &StoryLine) -> &Entry {
+        let account = if line.difference == Difference::Missing { self.usual() } else { &self.failing };
+        &account.entries[line.index]
+    }
+}
+
+/// Records a run, and explains its violation if it has one. If `stop` is set after the run has been recorded, the
+/// explanation uses what is known by then.
+///
+/// # Errors
+/// The run could not be repeated.
+pub(crate) fn diagnose(
+    run: FailedRun<'_>,
+    request: DiagnosisRequest<'_>,
+    shared: &SharedRuns,
+    stop: &AtomicBool,
+) -> Result<Diagnosis, DiagnosisError> {
+    let DiagnosisRequest { tracer, until, known } = request;
+    let began = Instant::now();
+    let (again, failing) = record((run.runner, run.scenario, run.plan), (tracer, until), stop)?;
+    if again.digest != run.outcome.digest {
+        return Err(DiagnosisError::Nondeterministic);
+    }
+    let Some(violation) = &run.outcome.violation else {
+        return Ok(Diagnosis { failing, passing: None, story: None, source: None });
+    };
+    let deadline = Instant::now() + PATIENCE + began.elapsed() * PATIENCE_FACTOR;
+    let (is_over, (working, ended)) = (&AtomicBool::new(stop.load(Ordering::Relaxed)), mpsc::channel::<()>());
+    thread::scope(|scope| {
+        scope.spawn(move || {
+            while ended.recv_timeout(Duration::from_millis(20)) == Err(RecvTimeoutError::Timeout) {
+                is_over.store(stop.load(Ordering::Relaxed) || Instant::now() >= deadline, Ordering::Relaxed);
+            }
+        });
+        let diagnosis = explain((run, violation), failing, (shared, known), is_over);
+        drop(working);
+        Ok(diagnosis)
+    })
+}
+
+fn explain(
+    (run, violation): (FailedRun<'_>, &Violation),
+    mut failing: Account,
+    (shared, known): (&SharedRuns, Option<&Known>),
+    stop: &AtomicBool,
+) -> Diagnosis {
+    let reruns = Reruns::new(run, &failing, shared, stop);
+    let (passing, cause) = match known {
+        None => find_passing(run, &reruns),
+        Some(&Known::AlwaysFails(runs)) => (None, Some(Cause::AlwaysFails { runs })),
+        Some(Known::PassesWith(plan)) => {
+            (reruns.recorded(plan).map(|(_, account)| PassingRun { account, has_same_seeds: true }), Some(Cause::Race))
+        }
+    };
+    let comparison = Comparison::new(&failing, passing.as_ref().map(|it| &*it.account), violation);
+    let cause = cause.unwrap_or_else(|| {
+        let suspects = comparison.suspects();
+        if passing.as_ref().is_some_and(|it| it.has_same_seeds) {
+            confirmation::cause(&suspects, &mut |check: Check<'_>| reruns.check(check))
+        } else {
+            confirmation::likely(&suspects)
+        }
+    });
+    let story = comparison.story(cause);
+    if let Some(file) = lost_files::decisive(&failing, story.faults(), &|file| reruns.sparing(file)) {
+        lost_files::mark(&mut failing, &file);
+    }
+    let source = story.test.as_ref().and_then(|test| source::of_test(run.scenario, test, &failing));
+    Diagnosis { failing, passing, story: Some(story), source }
+}
+
+/// Looks for a run that passes. Also returns the cause, if the failure needs no fault.
+fn find_passing(run: FailedRun<'_>, reruns: &Reruns<'_>) -> (Option<PassingRun>, Option<Cause>) {
+    let (mut failures, mut plan) = (0, reruns.without_faults(0));
+    let passing = |account, has_same_seeds| Some(PassingRun { account, has_same_seeds });
+    match reruns.has_faults().then(|| reruns.recorded(&plan)) {
+        Some(Some((Verdict::Passes, account))) => return (passing(account, true), None),
+        Some(Some((Verdict::Fails, _))) | None => failures += 1,
+        Some(_) => {}
+    }
+    if failures > 0 && run.outcome.points.values().any(|point| point.hit > 0) {
+        plan.points.extend(run.outcome.points.keys().map(|name| (name.clone(), Ratio::NEVER)));
+        if let Some((Verdict::Passes, account)) = reruns.recorded(&plan) {
+            return (passing(account, true), Some(Cause::FaultPoints));
+        }
+    }
+    for seed in (1..=OTHER_SEEDS).take(if reruns.is_endless() { 0 } else { usize::MAX }) {
+        match reruns.recorded(&reruns.without_faults(seed)) {
+            Some((Verdict::Passes, account)) => {
+                return (passing(account, false), (failures > 0).then_some(Cause::Race));
+            }
+            Some((Verdict::Fails, _)) => failures += 1,
+            _ => {}
+        }
+    }
+    (None, (failures > 0).then_some(Cause::AlwaysFails { runs: failures }))
+}

@@ -1,0 +1,94 @@
+//! What differs in the campaigns of programs, in their shrinking and in their corpora.
+
+use std::path::Path;
+use std::sync::atomic::AtomicBool;
+
+use seedstorm_application::stored::{self, Layer};
+use seedstorm_base::rng::Seed;
+use seedstorm_campaign::campaign::Job;
+use seedstorm_campaign::corpus::{Period, ProjectChanges, Renewed, StoredCase};
+use seedstorm_campaign::shrink::ShrunkScenario;
+use seedstorm_campaign::shrink::added_passes::{Pass, Passes, ScenarioFile};
+use seedstorm_campaign::shrink::search::Search;
+use seedstorm_cli::pipeline::campaign::{Campaign, DefaultTime, Ended};
+use seedstorm_cli::pipeline::recheck::Repetition;
+use seedstorm_cli::pipeline::stages::{self, Stages};
+use seedstorm_cli::terminal::error::CliError;
+use seedstorm_cli::terminal::events::Listener;
+use seedstorm_diagnosis::{Ties, selection};
+use seedstorm_kernel::runner::{PROGRAM, Runner};
+use seedstorm_kernel::scenario::{Scenario, ScenarioError};
+use seedstorm_kernel::sim::Outcome;
+use seedstorm_model::fault::FaultPlan;
+
+use crate::cluster::results::StoreTest;
+use crate::cluster::trial::CLUSTER_TIME;
+use crate::project::{self, COMPOSE_TIME, recheck, shrunk_file};
+use crate::test;
+use crate::test::calls::{Reaimed, reaim};
+
+pub(crate) struct ProgramCampaigns;
+
+impl Stages for ProgramCampaigns {
+    fn run(&self, campaign: &Campaign<'_>, listener: &dyn Listener) -> Ended {
+        let document = &campaign.job.document;
+        if document.protocol() == Some(PROGRAM) && document.resolve(Seed(0)).is_ok_and(|it| stored::is_suite(&it)) {
+            test::stages::run_seeds(campaign, listener)
+        } else {
+            stages::run(campaign, listener)
+        }
+    }
+
+    fn repeat(&self, repetition: Repetition<'_>) -> Result<(), CliError> {
+        recheck::repeat(repetition)
+    }
+
+    fn default_time(&self, job: &Job<'_>) -> Option<DefaultTime> {
+        if StoreTest::of(job.document.value()).is_some() {
+            return Some(DefaultTime { time: CLUSTER_TIME, is_test: true });
+        }
+        let is_compose = job.document.origin().is_some_and(|origin| origin.is_compose);
+        is_compose.then_some(DefaultTime { time: COMPOSE_TIME, is_test: false })
+    }
+}
+
+impl Passes for ProgramCampaigns {
+    fn run(&self, pass: Pass<'_>, search: &mut Search<'_>) {
+        match pass {
+            Pass::DropTests => test::shrinking::drop_tests(search),
+            _ => Ties.run(pass, search),
+        }
+    }
+
+    fn unpin(&self, params: &mut Layer) {
+        stored::unpin_images(params);
+    }
+
+    fn file(&self, runner: &dyn Runner, shrunk: &ShrunkScenario, path: &Path, stop: &AtomicBool) -> ScenarioFile {
+        shrunk_file::scenario_file(runner, shrunk, path, stop)
+    }
+}
+
+impl ProjectChanges for ProgramCampaigns {
+    fn renew(
+        &self,
+        runner: &dyn Runner,
+        scenario: &Scenario,
+        plan: &FaultPlan,
+        stop: &AtomicBool,
+    ) -> Result<Renewed, ScenarioError> {
+        Ok(match reaim(runner, scenario, plan, stop)? {
+            Reaimed::Aimed(run) => Renewed::Aimed(run),
+            Reaimed::Gone(gone) => Renewed::Gone { why: gone.to_string(), is_error: gone.is_error() },
+            Reaimed::Stopped => Renewed::Stopped,
+        })
+    }
+
+    fn period(&self, runner: &dyn Runner, case: &StoredCase) -> Option<Period> {
+        project::period_of_today(runner, case)
+    }
+
+    fn missing_tests(&self, scenario: &Scenario, outcome: &Outcome) -> Vec<String> {
+        selection::missing_tests(scenario, outcome)
+    }
+}

@@ -1,0 +1,221 @@
+//! Writes the scenario of a cluster, and leads its errors back to the options and the lines that it was made from.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
+
+use seedstorm_application::settings::{RequestKind, StoreRequests, command_words};
+use seedstorm_application::spec::PROTOCOL;
+use seedstorm_application::stored::project_path;
+use seedstorm_base::atomic_file::parent_directory;
+use seedstorm_compose::Procfile;
+use seedstorm_kernel::scenario::{Document, Origin, ScenarioError};
+use serde_json::{Value, json};
+
+use super::Args;
+use super::host::Commands;
+use super::nodes::{Cluster, Launch, Node};
+use super::yaml::Yaml;
+use crate::project;
+use seedstorm_cli::terminal::shell::quote;
+
+/// How many operations a run has. A command costs a process for each request.
+const OPERATIONS: u32 = 480;
+const OPERATIONS_BY_COMMANDS: u32 = 160;
+/// How long the second node waits after the first one listens, because a node can join only a leader.
+const ELECTION: &str = "3s";
+
+/// The option that a setting of the scenario comes from.
+pub(super) fn option_of(path: &str) -> Option<&'static str> {
+    let options =
+        [("requests.put", "--put"), ("requests.get", "--get"), ("requests.cas", "--cas"), (".port", "--ports")];
+    let is_setup = path.contains(".tests[");
+    options.iter().find(|(end, _)| path.ends_with(end)).map(|(_, option)| *option).or(is_setup.then_some("--setup"))
+}
+
+/// A line for a shell, as the setting `command` has it.
+fn command(line: &str) -> String {
+    match &command_words(line)[..] {
+        [shell, option, script] if script == line => format!("{shell} {option} {}", quote(script)),
+        _ => line.to_owned(),
+    }
+}
+
+/// The path that leads from a directory to a file or a directory in it.
+fn within(directory: &Path, path: &Path) -> Option<String> {
+    let (directory, path) = (directory.canonicalize().ok()?, path.canonicalize().ok()?);
+    Some(path.strip_prefix(directory).ok()?.display().to_string()).filter(|path| !path.is_empty())
+}
+
+impl Args {
+    pub(super) fn requests(&self) -> Option<StoreRequests> {
+        Some(StoreRequests { put: self.put.clone()?, get: self.get.clone()?, cas: self.cas.clone() })
+    }
+
+    fn has_commands(&self) -> bool {
+        self.requests().is_some_and(|requests| requests.kind() == RequestKind::Command)
+    }
+
+    /// The requests that are commands.
+    pub(super) fn client_lines(&self) -> impl Iterator<Item = &str> {
+        [&self.put, &self.get, &self.cas].into_iter().flatten().filter(|_| self.has_commands()).map(String::as_str)
+    }
+
+    fn workload(&self, yaml: &mut Yaml) {
+        yaml.section(0, "workload");
+        yaml.entry(1, "promise", self.promise.as_str());
+        yaml.entry(1, "clients", 12);
+        yaml.entry(1, "ops", if self.has_commands() { OPERATIONS_BY_COMMANDS } else { OPERATIONS });
+        if self.promise != "durable" {
+            yaml.entry(1, "keys", 4);
+            yaml.entry(1, "appends", 0);
+            yaml.entry(1, "cas", if self.cas.is_some() { 2 } else { 0 });
+        }
+        yaml.entry(1, "value_bytes", json!({ "one_of": [8, 8, 1000] }));
+        yaml.entry(1, "attempts", 1);
+        yaml.entry(1, "deadline", "1s");
+        yaml.entry(1, "timeout", "5s");
+    }
+}
+
+impl Cluster {
+    /// The text of the scenario. Without ports, it only starts the nodes.
+    pub(super) fn scenario(&self, args: &Args) -> String {
+        let mut yaml =
+            Yaml("# Test this store with `seedstorm gate`, and measure it with `seedstorm sweep`.\n".to_owned());
+        yaml.entry(0, "seedstorm", 1);
+        match &self.launch {
+            Some(launch) => self.add_procfile(launch, args, &mut yaml),
+            None => self.add_compose(args, &mut yaml),
+        }
+        if self.has_ports() {
+            args.workload(&mut yaml);
+        }
+        // Timeouts that were chosen on localhost may allow for little more.
+        yaml.entry(0, "network", json!({ "latency": ["100us", "1ms"] }));
+        yaml.entry(0, "disk", json!({ "sync": ["1ms", "10ms"] }));
+        // A restart from a snapshot has clocks that are behind, and leases read them.
+        yaml.entry(0, "boot", json!({ "snapshot_every": "0s" }));
+        yaml.entry(0, "run_for", "16s");
+        yaml.0
+    }
+
+    fn conceal(&self, text: &str) -> String {
+        self.launch.as_ref().map_or_else(|| text.to_owned(), |launch| launch.procfile.conceal(text))
+    }
+
+    /// Adds the settings of clients and faults.
+    fn add_test(&self, args: &Args, depth: usize, yaml: &mut Yaml) {
+        let Some(requests) = args.requests().filter(|_| self.has_ports()) else { return };
+        let servers = self.nodes.iter().filter(|node| node.port.is_some());
+        yaml.entry(depth, "servers", servers.map(|node| node.name.as_str()).collect::<Value>());
+        // The clients find out when the store is ready.
+        yaml.entry(depth, "wait_for_ports", json!([]));
+        yaml.section(depth, "client");
+        yaml.section(depth + 1, "requests");
+        requests.all().for_each(|(field, request)| yaml.entry(depth + 2, field, self.conceal(request)));
+        yaml.entry(depth, "fault_level", "cluster");
+        let exempt: &[&str] = match (args.no_restarts, args.no_power_failures) {
+            (true, _) => &["kill"],
+            (false, true) => &["crash", "power"],
+            (false, false) => &[],
+        };
+        yaml.optional(depth, "exempt", exempt);
+    }
+
+    /// Adds the port of a node, and the setup if it is the first server.
+    fn add_port_and_setup(&self, node: &Node, args: &Args, yaml: &mut Yaml) {
+        yaml.optional(2, "port", node.port);
+        let first = self.nodes.iter().find(|it| it.port.is_some()).or(self.nodes.first());
+        if first.is_some_and(|first| first.name == node.name) && !args.setup.is_empty() {
+            yaml.section(2, "tests");
+            for line in &args.setup {
+                let port = node.port.map_or_else(|| "{port}".to_owned(), |port| port.to_string());
+                let line = self.conceal(line).replace("{host}", "127.0.0.1").replace("{port}", &port);
+                yaml.item(3, &json!({ "command": command(&line), "when": "first" }));
+            }
+        }
+    }
+
+    fn add_compose(&self, args: &Args, yaml: &mut Yaml) {
+        yaml.entry(0, "compose", self.file.display().to_string());
+        yaml.optional(0, "only", args.options.only.services.clone());
+        let clients = Commands { lines: args.client_lines().collect(), directory: parent_directory(&self.file) };
+        yaml.optional(0, "path", clients.search_path());
+        self.add_test(args, 0, yaml);
+        yaml.section(0, "services");
+        for node in &self.nodes {
+            yaml.section(1, &node.name);
+            self.add_port_and_setup(node, args, yaml);
+        }
+    }
+
+    fn add_procfile(&self, launch: &Launch, args: &Args, yaml: &mut Yaml) {
+        let starts = self.nodes.iter().filter_map(|node| Some((node, node.start.as_ref()?.command.as_str())));
+        let others = args.client_lines().chain(args.setup.iter().map(String::as_str));
+        let lines = starts.clone().map(|(_, line)| line).chain(others).collect();
+        let commands = Commands { lines, directory: &launch.directory };
+        let (project, libraries, mut env) = (commands.project(), commands.libraries(), launch.procfile.env.clone());
+        if commands.lines.iter().any(|line| line.contains("python") || line.contains(".py")) {
+            // A power failure would tear the compiled modules, which is no fault of the store.
+            env.entry("PYTHONDONTWRITEBYTECODE".to_owned()).or_insert("1".to_owned());
+        }
+        if !libraries.is_empty() {
+            env.entry("LD_LIBRARY_PATH".to_owned()).or_insert(Vec::from_iter(libraries.clone()).join(":"));
+        }
+        let names = self.nodes.iter().map(|node| node.name.as_str()).chain(self.has_ports().then_some("client"));
+        yaml.entry(0, "protocol", PROTOCOL);
+        yaml.entry(0, "nodes", names.map(|name| (name, 1)).collect::<Value>());
+        yaml.section(0, "params");
+        yaml.entry(1, "containers", true);
+        yaml.entry(1, "network_mode", "host");
+        yaml.entry(1, "project", project_path(&project));
+        yaml.optional(1, "project_file", within(&project, &self.file));
+        yaml.optional(1, "working_dir", within(&project, &launch.directory));
+        yaml.optional(1, "path", commands.search_path());
+        yaml.optional(1, "read_only", commands.outside_files().into_iter().chain(libraries).collect::<Value>());
+        yaml.optional(1, "env", json!(env));
+        yaml.optional(1, "secrets", Procfile::load(&self.file, &project).ok().map(|it| it.secrets));
+        self.add_test(args, 1, yaml);
+        yaml.section(0, "params_of");
+        for (place, (node, line)) in starts.enumerate() {
+            yaml.section(1, &node.name);
+            yaml.entry(2, "command", command(&self.conceal(line)));
+            if let Some(port) = node.variable {
+                let own: BTreeMap<_, _> =
+                    env.clone().into_iter().chain([("PORT".to_owned(), port.to_string())]).collect();
+                yaml.entry(2, "env", json!(own));
+            }
+            self.add_port_and_setup(node, args, yaml);
+            if place > 0 && launch.is_in_order {
+                yaml.entry(2, "depends_on", json!({ &self.nodes[place - 1].name: "listening" }));
+                yaml.optional(2, "start_delay", (place == 1).then_some(ELECTION));
+            }
+        }
+    }
+
+    /// The scenario under the name of the cluster's file.
+    pub(super) fn document(&self, args: &Args) -> Result<Document, Vec<ScenarioError>> {
+        let (loaded, cluster) = (project::load_text(&self.scenario(args))?, self.clone());
+        let (value, file) = (loaded.value().clone(), self.file.display().to_string());
+        let notes = loaded.origin().map(|origin| origin.notes.clone()).unwrap_or_default();
+        let locate = move |error: ScenarioError| {
+            let is_its = |node: &&Node| error.path == format!("params_of.{}.command", node.name);
+            let file = Some(cluster.file.display().to_string());
+            match (option_of(&error.path), cluster.nodes.iter().find(is_its).and_then(|node| node.start.as_ref())) {
+                (Some(option), _) => ScenarioError::new(option, error.message),
+                (None, Some(start)) => ScenarioError {
+                    file,
+                    place: Some((start.line, 1)),
+                    ..ScenarioError::new(&start.name, error.message)
+                },
+                (None, None) => match loaded.add_place(error) {
+                    located if cluster.launch.is_none() && located.file != loaded.file().map(str::to_owned) => located,
+                    located => ScenarioError { file, place: None, ..located },
+                },
+            }
+        };
+        let origin = Origin { locate: Arc::new(locate), notes, is_compose: false };
+        Document::translated(&file, value, origin).map_err(|error| vec![error])
+    }
+}

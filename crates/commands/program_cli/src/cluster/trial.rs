@@ -1,0 +1,93 @@
+//! Makes the trial runs of a cluster, which show whether it starts and whether its requests work.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
+use std::time::{Duration, Instant};
+
+use seedstorm_base::rng::Seed;
+use seedstorm_campaign::campaign::Job;
+use seedstorm_campaign::runner::Runner;
+use seedstorm_cli::pipeline::budget::GRACE;
+use seedstorm_kernel::activity;
+use seedstorm_kernel::scenario::Scenario;
+
+use super::Args;
+use super::nodes::Cluster;
+use seedstorm_cli::terminal::error::CliError;
+use seedstorm_cli::terminal::exit::Exit;
+use seedstorm_cli::terminal::ticker::Ticker;
+use seedstorm_cli::terminal::{heartbeat, interrupt};
+
+/// How long the test of a replicated store runs if no option limits it. All of its work ends within two minutes.
+pub(crate) const CLUSTER_TIME: Duration = Duration::from_secs(117).saturating_sub(GRACE);
+
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// A trial run that has passed.
+pub(super) struct Trial<'e> {
+    pub(super) job: Job<'e>,
+    /// The scenario with what the trial run has found out.
+    pub(super) completed: Scenario,
+    pub(super) notes: Vec<String>,
+}
+
+pub(super) struct Trials<'a, 'e> {
+    pub(super) args: &'a Args,
+    pub(super) runners: &'a [&'e dyn Runner],
+    pub(super) started: Instant,
+}
+
+impl<'e> Trials<'_, 'e> {
+    pub(super) fn run(&self, cluster: &Cluster) -> Result<Trial<'e>, CliError> {
+        let (mut document, options) = (cluster.document(self.args)?, &self.args.options);
+        let mut notes = document.origin().map(|origin| origin.notes.clone()).unwrap_or_default();
+        if cluster.has_ports() {
+            options.faults.apply(&mut document)?;
+            notes.extend(options.settings.apply(&mut document, self.runners)?);
+        }
+        let job = Job::new(self.runners, document)?;
+        if job.missing().is_some() {
+            return Err(job.all_missing().into());
+        }
+        Ok(Trial { completed: self.complete(&job)?, job, notes })
+    }
+
+    /// The default time includes the trial runs. Unless they end in half of it, no seed would.
+    fn complete(&self, job: &Job<'_>) -> Result<Scenario, CliError> {
+        let has_limit = self.args.options.seeds.is_none() && self.args.options.time.is_none();
+        let deadline = has_limit.then(|| self.started + CLUSTER_TIME / 2);
+        let shared = Arc::new((AtomicBool::new(false), OnceLock::new()));
+        let (polled, is_interrupted) = (Arc::clone(&shared), || interrupt::stop_flag().load(Ordering::Relaxed));
+        let _ticker = Ticker::start(POLL_INTERVAL, move || {
+            if is_interrupted() || deadline.is_some_and(|deadline| Instant::now() >= deadline) {
+                polled.1.get_or_init(activity::slowest);
+                polled.0.store(true, Ordering::Relaxed);
+            }
+            POLL_INTERVAL
+        });
+        match (activity::cancellable(Some(&shared.0), || job.prepare(Seed(0))), shared.1.get()) {
+            _ if is_interrupted() => Err(CliError::new(Exit::Interrupted, "interrupted during the trial run")),
+            (Err(_), Some(slowest)) => {
+                let place = slowest.as_ref().map(|run| format!(" ({})", heartbeat::describe(run))).unwrap_or_default();
+                Err(CliError::input(format!(
+                    "the trial run has not ended within a minute{place}; allow more with --for, or use \
+                     --start-together if a node retries without a pause until its peers have started"
+                )))
+            }
+            (prepared, _) => Ok(prepared?.0),
+        }
+    }
+
+    /// The first of these ways to start a cluster that passes its trial run, or else the error of the first.
+    pub(super) fn first_passing(&self, clusters: Vec<Cluster>) -> Result<(Cluster, Trial<'e>), CliError> {
+        let mut errors = Vec::new();
+        for cluster in clusters {
+            match self.run(&cluster) {
+                Ok(trial) => return Ok((cluster, trial)),
+                Err(error) if error.exit == Exit::Interrupted => return Err(error),
+                Err(error) => errors.push(error),
+            }
+        }
+        Err(errors.swap_remove(0))
+    }
+}

@@ -1,0 +1,69 @@
+//! The sections that suites and stores add to the results of a campaign, and to its report.
+
+use seedstorm_base::json;
+use seedstorm_campaign::campaign::sections::{SectionTypes, Sections};
+use seedstorm_campaign::campaign::{Finding, Job, ScenarioResults};
+use seedstorm_cli::report::campaign::ScenarioReport;
+use seedstorm_cli::report::campaign::builder::added::{ReportSections, Wording};
+use seedstorm_cli::report::campaign::report::Limit;
+use serde_json::{Map, Value};
+
+use crate::cluster::results::{StoreResults, StoreTest};
+use crate::test::results::SuiteResults;
+use crate::{cluster, test};
+
+pub(crate) struct ProgramSections;
+
+impl SectionTypes for ProgramSections {
+    fn of_job(&self, job: &Job<'_>) -> Sections {
+        let mut sections = Sections::default();
+        if let Some(store) = StoreTest::of(job.document.value()) {
+            sections.insert(StoreResults { store });
+        }
+        sections
+    }
+
+    fn read(&self, mut fields: Map<String, Value>) -> Result<Sections, String> {
+        let mut sections = Sections::default();
+        if let Some(store) = fields.remove("store") {
+            sections.insert(StoreResults { store: json::from_value(&store).map_err(|why| format!("store: {why}"))? });
+        }
+        if !fields.is_empty() {
+            sections.insert(json::from_value::<SuiteResults>(&fields.into()).map_err(|why| why.to_string())?);
+        }
+        Ok(sections)
+    }
+}
+
+impl ReportSections for ProgramSections {
+    fn limits(&self, scenario: &ScenarioResults) -> Vec<Limit> {
+        cluster::report::limits(scenario)
+    }
+
+    fn advice(&self, finding: &Finding, scenario: &ScenarioResults) -> Option<&'static str> {
+        cluster::report::advice(finding, scenario)
+    }
+
+    fn reword(&self, scenario: &ScenarioResults, wording: &mut Wording) {
+        if test::report::applies(scenario) {
+            test::report::reword(scenario, wording);
+        }
+    }
+
+    fn complete<'a>(&self, scenario: &'a ScenarioResults, report: &mut ScenarioReport<'a>) {
+        if test::report::applies(scenario) {
+            test::report::complete(scenario, report);
+        }
+    }
+
+    fn totals(&self, scenarios: &[ScenarioResults]) -> Option<String> {
+        test::report::totals(scenarios)
+    }
+
+    fn names_files(&self, scenario: &ScenarioResults) -> bool {
+        test::report::has_attempts(scenario)
+    }
+}
+
+#[cfg(all(test, feature = "junit"))]
+mod tests;
