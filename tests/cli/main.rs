@@ -30,6 +30,7 @@ mod list;
 mod losses;
 mod maelstrom;
 mod named_faults;
+mod own_protocol;
 mod panic;
 mod portable;
 mod programs;

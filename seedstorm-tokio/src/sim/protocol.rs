@@ -163,6 +163,8 @@ impl ServiceRunner {
             committed_fact: "",
             operation_fact: "",
             clients_are_nodes: true,
+            has_clients: true,
+            has_disk: true,
         };
         Self { describe, service, typed: ProtocolRunner::described(info) }
     }

@@ -1,19 +1,22 @@
-//! The scenarios and the guide that a program carries with it.
+//! The scenarios and the guide that a program carries with it, and the scenarios that are generated for its protocols.
 //!
 //! Only a program can contain them. If the library did, each edit of the guide would compile the library anew.
 
+mod generated;
 mod questions;
 mod relatives;
 mod topics;
 
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::sync::OnceLock;
+use std::sync::{Mutex, OnceLock, PoisonError};
 
 use crate::formats;
+pub use generated::starting_scenario;
 pub use questions::{Question, questions};
 pub use relatives::on_byzantine_faults;
 use seedstorm_base::suggest::closest_name;
+use seedstorm_kernel::runner::Runner;
 use seedstorm_kernel::scenario::{Document, ScenarioError};
 pub use topics::common_words;
 use topics::{Entry, Kind};
@@ -26,23 +29,73 @@ pub fn set(files: BTreeMap<String, &'static str>) {
     let _ = FILES.set(files);
 }
 
-/// The name and the description of each protocol of this program.
-static PROTOCOLS: OnceLock<Vec<(&'static str, &'static str)>> = OnceLock::new();
+/// A protocol of this program.
+struct Protocol {
+    name: &'static str,
+    about: &'static str,
+    /// The paths and texts of its generated scenarios.
+    generated: Vec<(String, String)>,
+    /// Why it has neither shipped nor generated scenarios.
+    refusal: Option<String>,
+}
 
-/// Records the names and descriptions of this program's protocols, which errors search. The first call counts.
-pub fn set_protocols(protocols: Vec<(&'static str, &'static str)>) {
-    let _ = PROTOCOLS.set(protocols);
+/// The list grows, because each test of a process may run commands for other protocols.
+static PROTOCOLS: Mutex<Vec<&'static Protocol>> = Mutex::new(Vec::new());
+
+/// Records this program's protocols, and generates scenarios for those that have none. The first of a name counts.
+pub fn add_protocols(runners: &[&dyn Runner]) {
+    for &runner in runners {
+        let name = runner.name();
+        let mut protocol = Protocol { name, about: runner.about(), generated: Vec::new(), refusal: None };
+        if !scenarios().any(|(scenario, _)| scenario.split('/').next() == Some(name)) {
+            protocol.refusal = generated::why_file_is_needed(runner);
+            if protocol.refusal.is_none() {
+                protocol.generated = vec![
+                    (format!("scenarios/{name}/default.json"), generated::bug_hunt(runner)),
+                    (format!("scenarios/{name}/start.json"), starting_scenario(runner)),
+                ];
+            }
+        }
+        let mut all = PROTOCOLS.lock().unwrap_or_else(PoisonError::into_inner);
+        if all.iter().all(|known| known.name != name) {
+            all.push(Box::leak(Box::new(protocol)));
+        }
+    }
+}
+
+fn protocols() -> impl Iterator<Item = &'static Protocol> {
+    PROTOCOLS.lock().unwrap_or_else(PoisonError::into_inner).clone().into_iter()
+}
+
+/// Whether the scenarios of this protocol are generated. It may then share its name with a built-in protocol, but not
+/// its settings.
+#[must_use]
+pub fn is_generated(protocol: &str) -> bool {
+    protocols().any(|known| known.name == protocol && !known.generated.is_empty())
+}
+
+/// Whether `list questions` shows anything in this program.
+#[must_use]
+pub fn has_questions() -> bool {
+    !questions().is_empty()
+}
+
+/// The paths and texts of all shipped and generated files.
+fn files() -> impl Iterator<Item = (&'static str, &'static str)> {
+    let shipped = FILES.get().into_iter().flatten().map(|(path, text)| (path.as_str(), *text));
+    let generated = protocols().flat_map(|protocol| &protocol.generated);
+    shipped.chain(generated.map(|(path, text)| (path.as_str(), text.as_str())))
 }
 
 /// The text of the file with this path.
+#[must_use]
 pub fn text(path: &str) -> Option<&'static str> {
-    FILES.get()?.get(path).copied()
+    files().find(|(own, _)| *own == path).map(|(_, text)| text)
 }
 
 /// The files in a folder that have this ending, each with its name without both.
 fn named(folder: &'static str, ending: &'static str) -> impl Iterator<Item = (&'static str, &'static str)> {
-    let all = FILES.get().into_iter().flatten();
-    all.filter_map(move |(path, text)| Some((path.strip_prefix(folder)?.strip_suffix(ending)?, *text)))
+    files().filter_map(move |(path, text)| Some((path.strip_prefix(folder)?.strip_suffix(ending)?, text)))
 }
 
 /// The scenarios and sweeps, under names such as `raft/default`.
@@ -58,6 +111,9 @@ pub fn pages() -> impl Iterator<Item = (&'static str, &'static str)> {
 /// The name of a protocol in scenario files, for a name that people use.
 #[must_use]
 pub fn protocol_name(word: &str) -> &str {
+    if protocols().any(|protocol| protocol.name == word) {
+        return word;
+    }
     match word.to_lowercase().replace('-', "_").as_str() {
         "2pc" | "two_phase" | "two_phase_commit" => "two_phase",
         "3pc" | "three_phase" | "three_phase_commit" => "three_phase",
@@ -73,11 +129,17 @@ pub fn protocol_name(word: &str) -> &str {
 /// The scenario that a path stands for, with its full name. A file of that name comes first. `raft` is `raft/default`,
 /// and `scenarios/raft/flapping.json` is `raft/flapping`.
 pub fn scenario(path: &Path) -> Option<(&'static str, &'static str)> {
-    let word = path.to_str().filter(|_| path.is_dir() || path.symlink_metadata().is_err())?;
+    let word = path.to_str().filter(|_| path.is_dir() || path.symlink_metadata().is_err() || is_this_program(path))?;
     let file = word.trim_start_matches("./").strip_prefix("scenarios/").and_then(|file| file.strip_suffix(".json"));
     let word = file.filter(|file| file.contains('/')).unwrap_or(word);
     let (protocol, own) = word.split_once('/').unwrap_or((word, "default"));
-    scenarios().find(|(name, _)| name.split_once('/') == Some((protocol_name(protocol), own)))
+    let protocol = protocol_name(protocol);
+    scenarios().find(|(name, _)| name.split_once('/') == Some((protocol, own)))
+}
+
+/// A user's program often has the name of its protocol, as in `./kv gate kv`.
+fn is_this_program(path: &Path) -> bool {
+    path.canonicalize().is_ok_and(|path| std::env::current_exe().is_ok_and(|program| program == path))
 }
 
 /// The built-in protocol that a path names without naming one of its scenarios. Each command then chooses one.
@@ -144,7 +206,10 @@ pub fn load_only(path: &Path, only: &[String]) -> Result<Document, Vec<ScenarioE
             *error = ScenarioError { file, ..ScenarioError::new("--only", error.message.clone()) };
         }
         if let Some(word) = path.to_str().filter(|_| !path.exists()) {
-            if is_bare_word(path) && scenarios().next().is_some() {
+            let protocol = protocols().find(|protocol| word.split('/').next() == Some(protocol.name));
+            if let Some(refusal) = protocol.and_then(|protocol| protocol.refusal.as_ref()) {
+                errors[0].message = format!("there is no such file, and {refusal}");
+            } else if is_bare_word(path) && scenarios().next().is_some() {
                 errors[0].message = unknown_word(word);
             } else {
                 errors[0].message += &hint(word).unwrap_or_default();
@@ -171,31 +236,33 @@ fn unknown_word(word: &str) -> String {
     let file = closest_name(word, files.iter().filter_map(|file| file.file_stem()?.to_str()))
         .and_then(|near| files.iter().find(|file| file.file_stem().is_some_and(|stem| stem == near)))
         .map_or_else(String::new, |file| format!(" (did you mean {}?)", file.display()));
-    let built_in = relatives::nearest(word).map(|nearest| format!("; {nearest} {SEE_ALSO}"));
-    let built_in = built_in
+    let built_in = relatives::nearest(word)
+        .filter(|_| has_questions())
+        .map(|nearest| format!("; {nearest} {}", see_also()))
         .or_else(|| on_topic(word, &entries()))
         .or_else(|| hint(word).filter(|_| file.is_empty()))
         .unwrap_or_else(|| {
             let names: Vec<&str> = scenarios().filter_map(|(name, _)| name.strip_suffix("/default")).collect();
-            format!("; the built-in protocols are {} {SEE_ALSO}", names.join(", "))
+            format!("; the built-in protocols are {} {}", names.join(", "), see_also())
         });
     format!("there is no such file{file}{built_in}")
 }
 
 /// Where to look after a name that is not built in.
-const SEE_ALSO: &str = "(see `list questions` and `list scenarios`)";
+fn see_also() -> &'static str {
+    if has_questions() { "(see `list questions` and `list scenarios`)" } else { "(see `list scenarios`)" }
+}
 
 /// Names those of these entries that are about a topic.
 fn on_topic(topic: &str, entries: &[Entry]) -> Option<String> {
     let found = topics::search(protocol_name(topic), entries)?;
-    Some(format!("; built in on this topic: {found} {SEE_ALSO}"))
+    Some(format!("; built in on this topic: {found} {}", see_also()))
 }
 
 /// Everything that can be run by its name.
 fn entries() -> Vec<Entry> {
-    let protocols = PROTOCOLS.get().into_iter().flatten();
-    let protocols = protocols.filter(|(name, _)| text(&format!("scenarios/{name}/default.json")).is_some());
-    let protocols = protocols.map(|&(name, about)| Entry { kind: Kind::Protocol, name, about: about.to_owned() });
+    let protocols = protocols().filter(|it| text(&format!("scenarios/{}/default.json", it.name)).is_some());
+    let protocols = protocols.map(|it| Entry { kind: Kind::Protocol, name: it.name, about: it.about.to_owned() });
     let questions = questions();
     let scenarios = scenarios().filter_map(|(name, text)| {
         let kind = if name.starts_with("sweeps/") { Kind::Sweep } else { Kind::Scenario };
@@ -234,7 +301,7 @@ fn hint_in(folder: &str, word: &str) -> Option<String> {
     }
     let mut entries = entries();
     entries.retain(|entry| own_name(entry.name).is_some());
-    Some(on_topic(word, &entries).unwrap_or_else(|| format!("; no such name is built in {SEE_ALSO}")))
+    Some(on_topic(word, &entries).unwrap_or_else(|| format!("; no such name is built in {}", see_also())))
 }
 
 fn is_built_in(name: &str) -> String {

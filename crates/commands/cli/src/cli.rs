@@ -142,7 +142,7 @@ fn parse(words: &[OsString]) -> Result<Parsed, clap::Error> {
 }
 
 fn execute(command: &dyn Command, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
-    shipped::set_protocols(runners.iter().map(|runner| (runner.name(), runner.about())).collect());
+    shipped::add_protocols(runners);
     command.execute(runners, console)
 }
 

@@ -86,6 +86,10 @@ pub struct ProtocolInfo {
     pub operation_fact: &'static str,
     /// [`Protocol::CLIENTS_ARE_NODES`].
     pub clients_are_nodes: bool,
+    /// Whether its [workload](Protocol::Workload) has operations for clients.
+    pub has_clients: bool,
+    /// Whether its nodes can keep anything on their [disks](Process::Disk).
+    pub has_disk: bool,
 }
 
 /// A protocol that the simulator can run.
@@ -166,6 +170,8 @@ pub trait Protocol: 'static {
             committed_fact: Self::COMMITTED_FACT,
             operation_fact: Self::OPERATION_FACT,
             clients_are_nodes: Self::CLIENTS_ARE_NODES,
+            has_clients: Self::Workload::HAS_OPERATIONS,
+            has_disk: size_of::<<Self::Node as Process>::Disk>() > 0,
         }
     }
 

@@ -89,6 +89,9 @@ struct ExploreDocument<'a> {
 /// The name of a built-in protocol stands for its model.
 fn model_path(path: &Path) -> Result<&Path, CliError> {
     let Some(protocol) = shipped::protocol(path) else { return Ok(path) };
+    if shipped::is_generated(protocol) {
+        return Err(CliError::input(format!("{protocol}: exploring needs a scenario file with a section \"explore\"")));
+    }
     let model = shipped::models().find(|(own, _)| *own == protocol);
     model.map(|(_, model)| Path::new(model)).ok_or_else(|| {
         let others: Vec<&str> = shipped::models().map(|(protocol, _)| protocol).collect();

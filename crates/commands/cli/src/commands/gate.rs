@@ -132,7 +132,7 @@ impl Args {
             && scenario_path(job) == format!("{protocol}/default")
         {
             let about = job.document.value()["about"].as_str().unwrap_or_default();
-            notes.push(format!("{about}; `list questions --protocol {protocol}` has scenarios for other questions"));
+            notes.push(format!("{about}; {}", bug_hunts::other_scenarios(protocol)));
         }
         for note in notes.into_iter().chain(job.doubts()).chain(job.given_up()).chain(self.options.note_on_time(job)) {
             console.print_note(&format!("{}: {note}", scenario_path(job)));

@@ -11,7 +11,7 @@ use crate::terminal::exit::Exit;
 use crate::terminal::shell::command;
 use seedstorm_base::suggest::unknown_name;
 use seedstorm_campaign::runner::{MISSING_PROTOCOLS, Runner};
-use seedstorm_campaign::shipped::protocol_name;
+use seedstorm_campaign::shipped::{has_questions, protocol_name};
 
 /// List built-in questions, sweeps, scenarios, protocols, properties, bugs and faults
 #[derive(Debug, clap::Args)]
@@ -46,10 +46,14 @@ enum What {
     Faults,
 }
 
-/// The lists that the overview leads to.
-const FURTHER: [(&str, &str); 6] = [
+/// The lists that the overview leads to in a program with textbook questions.
+const OF_QUESTIONS: [(&str, &str); 2] = [
     ("list questions", "textbook questions, with commands and answers"),
     ("list sweeps", "prepared sweeps, and the question of each"),
+];
+
+/// The lists that it leads to in every program.
+const FURTHER: [(&str, &str); 4] = [
     ("list scenarios", "scenarios for `run` and `gate`"),
     ("list protocols", "the settings of each protocol, for --set"),
     ("list properties", "what is checked; `list bugs` has bugs to inject"),
@@ -82,7 +86,8 @@ fn list_overview(is_of_one_protocol: bool, runners: &[&dyn Runner], console: &mu
     let text = if is_of_one_protocol { listing::names_text } else { listing::overview_text };
     console.print(&text(&listing, console.format()));
     console.print("\nMore, also for one protocol with --protocol NAME:\n");
-    for (words, what) in FURTHER {
+    let of_questions: &[_] = if has_questions() { &OF_QUESTIONS } else { &[] };
+    for (words, what) in of_questions.iter().chain(&FURTHER) {
         console.print(&format!("  {}  {what}\n", command(&format!("{words:15}"))));
     }
 }

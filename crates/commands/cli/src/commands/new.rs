@@ -6,7 +6,6 @@ use crate::terminal::exit::Exit;
 use seedstorm_base::suggest::unknown_name;
 use seedstorm_campaign::runner::Runner;
 use seedstorm_campaign::shipped;
-use seedstorm_kernel::scenario::FORMAT;
 
 /// Print a small scenario file to start from
 ///
@@ -33,7 +32,7 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         Some(runner) => [format!("{word}/start"), format!("{word}/redis")]
             .iter()
             .find_map(|name| built_in(name))
-            .unwrap_or_else(|| outline(*runner)),
+            .unwrap_or_else(|| shipped::starting_scenario(*runner)),
         None => built_in(word).ok_or_else(|| unknown(word, runners))?,
     };
     console.print(&text);
@@ -49,25 +48,4 @@ fn unknown(word: &str, runners: &[&dyn Runner]) -> CliError {
     } else {
         unknown_name(&format!("there is no built-in scenario {word:?}"), word, beside)
     })
-}
-
-/// A scenario of a protocol of which only the names are known.
-fn outline(runner: &dyn Runner) -> String {
-    let text = |text: &str| serde_json::Value::from(text).to_string();
-    let groups = runner.groups().iter().filter(|group| **group != "*");
-    let groups: Vec<String> = groups.map(|group| format!("{}: 3", text(group))).collect();
-    format!(
-        r#"{{
-  "seedstorm": {FORMAT},
-  "protocol": {},
-  "nodes": {{ {} }},
-  "faults": {{
-    "crash":     {{ "every": "2s", "down": ["0ms", "1s"] }},
-    "partition": {{ "every": "2s", "lasts": ["100ms", "1s"] }}
-  }}
-}}
-"#,
-        text(runner.name()),
-        groups.join(", ")
-    )
 }

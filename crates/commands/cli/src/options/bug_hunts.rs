@@ -64,14 +64,29 @@ const SECOND_HUNTS: &[(&str, &[&str])] = &[(
 
 /// The scenario that follows the default scenario of a built-in protocol, without a bug or with this one.
 pub(crate) fn second_scenario(protocol: &str, bug: Option<&str>) -> Option<&'static str> {
-    let mut own = SECOND_HUNTS.iter().filter(|(scenario, _)| scenario.split('/').next() == Some(protocol));
+    let mut own = SECOND_HUNTS.iter().filter(|(scenario, _)| is_of(protocol, scenario));
     own.find(|(_, bugs)| bug.is_none_or(|bug| bugs.contains(&bug))).map(|&(scenario, _)| scenario)
 }
 
 /// The scenario that finds this bug of a built-in protocol, if its default scenario does not.
 pub(crate) fn scenario_for(protocol: &str, bug: &str) -> Option<&'static str> {
-    let is_of_protocol = |scenario: &str| scenario.split('/').next() == Some(protocol);
-    HUNTS.iter().find(|(scenario, bugs)| is_of_protocol(scenario) && bugs.contains(&bug)).map(|&(scenario, _)| scenario)
+    HUNTS
+        .iter()
+        .find(|(scenario, bugs)| is_of(protocol, scenario) && bugs.contains(&bug))
+        .map(|&(scenario, _)| scenario)
+}
+
+fn is_of(protocol: &str, scenario: &str) -> bool {
+    scenario.split('/').next() == Some(protocol) && !shipped::is_generated(protocol)
+}
+
+/// Says how to get other scenarios than the default one of a protocol.
+pub(crate) fn other_scenarios(protocol: &str) -> String {
+    if shipped::has_questions() {
+        format!("`list questions --protocol {protocol}` has scenarios for other questions")
+    } else {
+        format!("`new {protocol}/default` prints it for you to edit")
+    }
 }
 
 /// A sentence for each protocol whose injected bug none of these scenarios has found, although they pass.

@@ -115,12 +115,13 @@ impl SetArgs {
         {
             let bug = bug.map_or_else(String::new, |bug| format!(" --bug {}", quote(bug)));
             let (file, words) = (document.file().unwrap_or_default(), command(&(words + &bug)));
-            notes.push(format!(
-                "{file} {}; for only the faults that you name, use `{words}`, and for scenarios that show what a fault \
-                 can do, see `list questions --protocol {}`",
-                plain.reason,
-                document.protocol().unwrap_or_default()
-            ));
+            let mut note = format!("{file} {}; for only the faults that you name, use `{words}`", plain.reason);
+            if let Some(name) = document.protocol().filter(|_| shipped::has_questions()) {
+                note += &format!(
+                    ", and for scenarios that show what a fault can do, see `list questions --protocol {name}`"
+                );
+            }
+            notes.push(note);
         }
         Ok(notes)
     }

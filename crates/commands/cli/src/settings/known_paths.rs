@@ -8,7 +8,7 @@ use super::node_settings::own_setting;
 use super::{PlainFault, SHORT_NAMES, is_short};
 use seedstorm_base::suggest::closest_name;
 use seedstorm_campaign::runner::Runner;
-use seedstorm_campaign::shipped::{common_words, on_byzantine_faults};
+use seedstorm_campaign::shipped::{common_words, has_questions, on_byzantine_faults};
 use seedstorm_kernel::scenario::setting::{get, without_indices};
 
 /// What other tools call our settings.
@@ -84,10 +84,11 @@ impl KnownPaths {
             format!("; did you mean {}?", near.join(" or "))
         };
         let only = protocol.map_or_else(String::new, |(name, _)| format!(" --protocol {name}"));
+        let questions = format!(", and `list questions{only}` has commands for common questions");
+        let questions = if has_questions() { &questions } else { "" };
         Err(format!(
             "scenarios have no such setting{hint} (the faults are crashes, partitions, loss and delay, and the times are \
-             interval, timeout and repair; `list protocols{only}` describes settings, and `list questions{only}` has \
-             commands for common questions)"
+             interval, timeout and repair; `list protocols{only}` describes settings{questions})"
         ))
     }
 

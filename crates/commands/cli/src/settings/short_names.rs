@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 
 use super::alternatives::{alternatives_of, set_in_alternatives};
 use seedstorm_base::time::Span;
+use seedstorm_campaign::shipped;
 use seedstorm_kernel::scenario::plain_faults::{REPAIR, REPAIR_PATH};
 
 /// The short name of the time between two heartbeats.
@@ -43,8 +44,9 @@ const DETECTORS: [(&str, &str, &[&str]); 5] = [
     ("swim", "period", &["suspicion_timeout"]),
 ];
 
+/// The built-in protocol of a scenario, or an empty name.
 fn protocol(scenario: &Value) -> &str {
-    scenario["protocol"].as_str().unwrap_or_default()
+    scenario["protocol"].as_str().filter(|name| !shipped::is_generated(name)).unwrap_or_default()
 }
 
 /// The paths of the settings that a short name stands for in this scenario. There are none for any other name.

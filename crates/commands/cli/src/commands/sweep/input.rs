@@ -23,7 +23,7 @@ impl Args {
         let file = self.first_file();
         if file.is_none() && self.names_no_application() {
             return Err(CliError::input(
-                "there is nothing to sweep; give a FILE, such as raft or sweeps/protocols, or a command after `--`",
+                "there is nothing to sweep; give a FILE, a protocol that `list` shows, or a command after `--`",
             ));
         }
         let mut design = match &self.application.0 {
@@ -81,7 +81,8 @@ impl Args {
         for file in self.file.iter().chain(&self.others) {
             let Some(protocol) = shipped::protocol(file) else {
                 shipped::load(file)?;
-                let advice = "only protocols can be compared, as in `sweep raft paxos 2pc`; sweep one file at a time";
+                let example = if shipped::has_questions() { ", as in `sweep raft paxos 2pc`" } else { "" };
+                let advice = format!("only protocols can be compared{example}; sweep one file at a time");
                 return Err(CliError::input(format!("{}: {advice}", file.display())));
             };
             if seen.contains(&protocol) {

@@ -94,7 +94,8 @@ fn scarce_figures(results: &Results, shown: &[String]) -> Option<String> {
 
 /// Says where a scenario differs from what its protocol's name suggests, as far as that bears on the axes.
 fn limits_of_the_scenario(design: &Design) -> Vec<String> {
-    let (protocols, mut notes) = (design.protocols(), Vec::new());
+    let (mut protocols, mut notes) = (design.protocols(), Vec::new());
+    protocols.retain(|protocol| !seedstorm_campaign::shipped::is_generated(protocol));
     let last = design.last_scenario();
     let changes = |path: &str| design.vary.iter().flat_map(Axis::paths).any(|changed| changed == path);
     if protocols.contains("paxos") {

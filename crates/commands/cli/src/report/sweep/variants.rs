@@ -3,6 +3,7 @@
 use crate::settings::{TIMEOUT, path_of, random_faults};
 use crate::sweep::axis::Axis;
 use crate::sweep::design::{Design, is_part_of};
+use seedstorm_campaign::shipped;
 use seedstorm_kernel::scenario::setting::get;
 
 /// The variant of a protocol that its default settings give.
@@ -70,7 +71,11 @@ pub(super) fn sentences(design: &Design) -> Vec<String> {
     let last = design.last_scenario();
     for Variant { protocol, settings, fault, about, other } in VARIANTS {
         let matters = fault.is_none_or(|kind| random_faults(&last).contains(&kind));
-        if protocols.contains(protocol) && matters && !settings.iter().any(is_chosen) {
+        if protocols.contains(protocol)
+            && !shipped::is_generated(protocol)
+            && matters
+            && !settings.iter().any(is_chosen)
+        {
             // The other protocols of a comparison do not have that setting, and the other detector has no timeout.
             let has_timeout =
                 protocol == "heartbeat" && design.vary.iter().flat_map(Axis::paths).any(|it| it == TIMEOUT);
