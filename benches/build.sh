@@ -11,6 +11,8 @@
 #   gates       the instructions that the installed program executes in `gate`, for raft, paxos and ring
 #   etcd        the processor time that the installed program needs for a gate of etcd
 #   report      the processor time that the installed program needs for a run and its HTML report
+#   tutorial    the first debug build of the Rust tutorial's crate with charts, as each side's tutorial sets it up; and
+#               as `same-profile`, with the profile of the current tutorial on both sides
 #
 # These are measured by default, and the following only if they are named:
 #
@@ -20,11 +22,13 @@
 #   kernel      the same for the scheduler
 #   own         a protocol in a crate of its own, rebuilt after an edit
 #   docs        `cargo test --no-run` after a commit that changes only documentation
+#   turmoil     the current side of `tutorial`, with an empty program on turmoil in place of the baseline: in the same
+#               profile, and as `turmoil-dev` in Cargo's default profile
 #
 # Times are processor seconds (user and system). Both sides are built in copies, so the checkout and its target
 # directory do not change; uncommitted changes are included. The baseline's results are kept for the rest of the day in
 # ~/.cache/seedstorm, and --baseline-only measures nothing else. The speed of a shared machine can drift by a third, so
-# `first`, `tests`, `install`, `etcd` and `report` always measure both sides, at the same time.
+# `first`, `tests`, `install`, `etcd`, `report`, `tutorial` and `turmoil` always measure both sides, at the same time.
 # shellcheck disable=SC2317 # Functions are passed to others by name.
 set -euo pipefail
 
@@ -34,12 +38,13 @@ while [ $# -gt 0 ]; do
   case $1 in
     --baseline) baseline=${2:?--baseline needs a commit} && shift ;;
     --baseline-only) sides=(baseline) ;;
-    first | install | supervisor | tests | gates | etcd | report | again | protocol | history | kernel | own | docs) rows+=("$1") ;;
+    first | install | supervisor | tests | gates | etcd | report | tutorial) rows+=("$1") ;;
+    again | protocol | history | kernel | own | docs | turmoil) rows+=("$1") ;;
     *) echo "$1 is not a row; the top of benches/build.sh lists them" >&2 && exit 2 ;;
   esac
   shift
 done
-[ ${#rows[@]} -gt 0 ] || rows=(first tests install supervisor gates etcd report)
+[ ${#rows[@]} -gt 0 ] || rows=(first tests install supervisor gates etcd report tutorial)
 # No other row may touch the target directory between `first` and `tests`.
 if [[ " ${rows[*]} " == *" tests "* ]]; then
   mapfile -t rows < <(printf '%s\n' first tests "${rows[@]}" | awk '!seen[$0]++')
@@ -161,6 +166,37 @@ END
   seconds cargo build
 }
 
+# block SIDE INFO: the first code block of that side's tutorial whose info string matches INFO.
+block() {
+  awk -v start="^\`\`\`$2" 'inside && /^```/ { exit } inside; $0 ~ start { inside = 1 }' \
+    "$work/$1/docs/src/tutorials/first-protocol.md"
+}
+
+# first_build SETUP [SIDE]: builds a new crate, with the profile of that side's tutorial. SETUP fills in the crate.
+first_build() (
+  cd "$work"
+  quietly cargo new --vcs none "crate-$side"
+  cd "crate-$side"
+  if [ $# -gt 1 ]; then block "$2" 'diff file=Cargo.toml' | sed -n 's/^+//p' >>Cargo.toml; fi
+  "$1"
+  quietly cargo fetch
+  seconds cargo build
+  rm -rf "$PWD"
+)
+
+tutorial() {
+  local words
+  cp "../$side/Cargo.lock" .
+  block "$side" rust >src/main.rs
+  block "$side" console | sed -n "s|[.][.]/seedstorm|../$side --features charts|; s/^[$] cargo add //p" |
+    while read -ra words; do quietly cargo add "${words[@]}"; done
+}
+
+turmoil() {
+  echo 'fn main() { turmoil::Builder::new().build().run().unwrap(); }' >src/main.rs
+  quietly cargo add turmoil
+}
+
 # measure: prints a name, a number and a unit for each measurement of $row.
 # shellcheck disable=SC2046 # The words of the README's command are meant to be split.
 measure() {
@@ -191,6 +227,18 @@ measure() {
     history) unit_tests history linearizability/search.rs linearizability ;;
     kernel) unit_tests kernel sim/network.rs sim ;;
     own) own ;;
+    tutorial)
+      first_build tutorial "$side"
+      row=same-profile first_build tutorial current
+      ;;
+    turmoil)
+      if [ "$side" = current ]; then
+        first_build tutorial current | sed p
+      else
+        first_build turmoil current
+        row=turmoil-dev first_build turmoil
+      fi
+      ;;
     docs)
       SEEDSTORM_REVISION=before quietly cargo test --locked --no-run
       SEEDSTORM_REVISION=after seconds cargo test --locked --no-run
@@ -211,7 +259,7 @@ for row in "${rows[@]}"; do
   fi
   for side in "${sides[@]}"; do
     result=${results[$side]}/$row log=${results[$side]}/$row.log
-    if [[ $row == first || $row == tests || $row == install || $row == etcd || $row == report ]]; then
+    if [[ $row =~ ^(first|tests|install|etcd|report|tutorial|turmoil)$ ]]; then
       record &
       running+=($!)
     elif [ ! -s "$result" ]; then
