@@ -317,9 +317,14 @@ mod tests {
         };
         let all = [race("PUT /a", "s", 1, false), race("PUT /a", "t", 2, false), race("PUT /b", "t", 3, true)];
         let groups = FindingGroup::of_violations(&Vec::from_iter(&all));
-        let expected = "fault      3\nreplay it  lost_update\nalso       PUT /a with PUT /x: n is 1; allowed: 2\n\
-                        intended?  x-seedstorm: {accept: [\"lost_update PUT /b with PUT /x\"]}";
-        assert_eq!((groups.len(), groups[0].text().as_str()), (2, expected));
+        let expected = [
+            ("fault", "3"),
+            ("replay it", "lost_update"),
+            ("also", "PUT /a with PUT /x: n is 1; allowed: 2"),
+            ("intended?", "x-seedstorm: {accept: [\"lost_update PUT /b with PUT /x\"]}"),
+        ];
+        assert_eq!(groups.len(), 2);
+        assert_eq!(groups[0].rows(), expected.map(|(label, text)| (label.to_owned(), text.to_owned())));
     }
 
     #[test]

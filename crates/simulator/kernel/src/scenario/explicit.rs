@@ -65,9 +65,8 @@ mod tests {
 
     #[test]
     fn the_plan_replaces_the_faults_that_are_drawn() {
-        let timeline = scenario(r#""faults": {"timeline": [{"at": "1ms", "kind": "pause", "lasts": "1s", "who": 0}]}"#)
-            .faults
-            .timeline;
+        let timeline =
+            scenario(r#""faults": {"timeline": [{"id": "a", "at": "1ms", "kind": {"pause": {}}}]}"#).faults.timeline;
         let plan = FaultPlan { timeline, ..plan() };
         let faults =
             with_explicit_plan(&scenario(r#""faults": {"kill": {"every": "1s", "down": "0s"}}"#), &plan).faults;

@@ -21,7 +21,7 @@ use super::report::{Limit, Report, ScenarioReport, System};
 use limits::Company;
 
 impl<'a> Report<'a> {
-    pub(crate) fn of(results: &'a Results) -> Self {
+    pub fn of(results: &'a Results) -> Self {
         let (scenarios, limits) = match &results.scenarios[..] {
             [only] => (vec![ScenarioReport::of(only)], Vec::new()),
             all => (all.iter().map(ScenarioReport::among_others).collect(), limits::of_several(all)),

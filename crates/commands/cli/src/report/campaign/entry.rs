@@ -58,7 +58,7 @@ pub enum Severity {
 }
 
 impl Kind {
-    pub(super) fn severity(self) -> Severity {
+    pub fn severity(self) -> Severity {
         match self {
             Self::Failure(_) | Self::Regression(_) | Self::Nondeterminism | Self::Unusable => Severity::Error,
             Self::Vacuous | Self::Unknown => Severity::Error,
@@ -137,9 +137,9 @@ pub enum Content {
 /// A labelled detail.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Row {
-    pub(super) content: Content,
+    pub content: Content,
     pub(super) label: String,
-    pub(super) text: String,
+    pub text: String,
 }
 
 impl Row {
@@ -197,7 +197,7 @@ impl Entry<'_> {
         Self { kind, summary: summary.to_string(), is_brief: true, ..Self::default() }
     }
 
-    pub(super) fn is_error(&self) -> bool {
+    pub fn is_error(&self) -> bool {
         self.kind.severity() == Severity::Error
     }
 

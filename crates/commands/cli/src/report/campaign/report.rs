@@ -9,18 +9,18 @@ use crate::report::terminal::{Table, TextStyle};
 
 /// The report of all scenarios and of the corpus.
 pub struct Report<'a> {
-    pub(super) verdict: Verdict,
+    pub verdict: Verdict,
     /// Whether the verdict says no more than that of the only scenario.
-    pub(super) repeats_scenario: bool,
+    pub repeats_scenario: bool,
     /// What several scenarios together have left out. A single scenario has these limits itself.
-    pub(super) limits: Vec<Limit>,
+    pub limits: Vec<Limit>,
     /// What else the command has left out or found doubtful. It has printed each of these when it arose.
-    pub(super) notes: Vec<Limit>,
-    pub(super) scenarios: Vec<ScenarioReport<'a>>,
+    pub notes: Vec<Limit>,
+    pub scenarios: Vec<ScenarioReport<'a>>,
     /// An entry for each case of the corpus.
     pub(super) corpus: Vec<Entry<'a>>,
     /// The entries of the files that were not run.
-    pub(super) files: Vec<Entry<'a>>,
+    pub files: Vec<Entry<'a>>,
     /// The directory with the files of the findings, unless their entries have just named them.
     pub(super) saved_in: Option<&'a str>,
 }
@@ -35,9 +35,9 @@ pub struct ScenarioReport<'a> {
     /// The file with the protocol, and with all that the command line has changed.
     pub(super) title: String,
     pub(super) system: System<'a>,
-    pub(super) verdict: Verdict,
+    pub verdict: Verdict,
     /// What the verdict does not show, and the warnings of the runs.
-    pub(super) limits: Vec<Limit>,
+    pub limits: Vec<Limit>,
     /// The findings, and then the remarks. The most important come first.
     pub entries: Vec<Entry<'a>>,
     pub checks: Vec<Check<'a>>,
@@ -61,13 +61,13 @@ pub(super) enum System<'a> {
     Model(&'a [StoryStep]),
 }
 
-pub(super) struct Verdict {
+pub struct Verdict {
     pub(super) rank: CampaignVerdict,
     pub(super) style: TextStyle,
     /// For tables, such as `holds` or `FAILS (safety)`.
     pub(super) word: &'static str,
     /// The whole verdict, which ends with its caveats.
-    pub(super) line: String,
+    pub line: String,
     /// The limits that must not be overlooked, as clauses that each begin with a semicolon.
     pub(super) caveats: String,
 }
@@ -78,9 +78,9 @@ pub struct Limit {
     pub(super) severity: Severity,
     /// A word or two, such as `note` or `not tried`.
     pub(super) label: &'static str,
-    pub(super) text: String,
+    pub text: String,
     /// Details, and what to do about it.
-    pub(super) rows: Vec<Row>,
+    pub rows: Vec<Row>,
 }
 
 impl Limit {
@@ -92,7 +92,7 @@ impl Limit {
         Self { severity: Severity::Warning, ..Self::note(label, text) }
     }
 
-    pub(super) fn headline(&self) -> String {
+    pub fn headline(&self) -> String {
         format!("{}: {}", self.label, self.text)
     }
 

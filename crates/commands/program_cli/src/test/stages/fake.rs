@@ -1,8 +1,6 @@
 //! A runner for the tests of the stages. Each of its runs moves a clock.
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::sync::atomic::Ordering;
 
 use seedstorm_application::spec::PROTOCOL;
 use seedstorm_application::stored;
@@ -23,7 +21,6 @@ use seedstorm_model::property::{PropertyInfo, Violation};
 use seedstorm_model::protocol::ProtocolInfo;
 use serde_json::{Value, json};
 
-use seedstorm_cli::pipeline::budget::{Clock, TimeLimit};
 
 /// A suite with the one test `it`. Each run takes a second.
 pub(super) struct FakeSuite {

@@ -1,13 +1,19 @@
+use std::num::NonZeroUsize;
 use std::sync::Mutex;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
 
-use super::events::{OTHER_TIMINGS, RECORDING, SuiteEvent, TRIAL_RUN, WITHOUT_FAULTS};
-use super::suite::Enumerate;
-use crate::accept::{AcceptEntry, AcceptState};
-use crate::test::calls::{self, Certainty, Enumerated, EnumerationOptions, Progress, SeedEnd, Workload};
 use seedstorm_base::rng::Seed;
 use seedstorm_campaign::campaign::{CampaignVerdict, Job};
 use seedstorm_campaign::shipped;
 use seedstorm_campaign::shrink::ShrinkListener;
+use seedstorm_cli::pipeline::campaign::{Campaign, Ended, UNLIMITED};
+use seedstorm_cli::pipeline::files::Files;
+use seedstorm_cli::pipeline::reproducer_file::reproducer_of;
+use seedstorm_cli::report::TextFormat;
+use seedstorm_cli::report::campaign::ScenarioReport;
+use seedstorm_cli::report::campaign::text::details;
+use seedstorm_cli::terminal::events::{Event, Listener};
 use seedstorm_kernel::runner::{RunOptions, Runner};
 use seedstorm_kernel::scenario::{Scenario, ScenarioError};
 use seedstorm_model::fault::FaultPlan;
@@ -15,14 +21,15 @@ use seedstorm_oracle::results::{AttemptEnd, CallFinding};
 use serde_json::json;
 use tempfile::TempDir;
 
+use super::events::{OTHER_TIMINGS, RECORDING, SuiteEvent, TRIAL_RUN, WITHOUT_FAULTS};
 use super::fake::FakeSuite;
-use seedstorm_cli::pipeline::campaign::UNLIMITED;
-use seedstorm_cli::pipeline::files::Files;
-use seedstorm_cli::pipeline::reproducer_file::reproducer_of;
-use seedstorm_cli::pipeline::stages::*;
-use seedstorm_cli::report::TextFormat;
-use seedstorm_cli::report::campaign::ScenarioReport;
-use seedstorm_cli::report::campaign::text::details;
+use super::run;
+use super::suite::Enumerate;
+use crate::accept::{AcceptEntry, AcceptState};
+use crate::test::calls::{self, Certainty, Enumerated, EnumerationOptions, Progress, SeedEnd, Workload};
+use crate::test::results::SuiteResults;
+use crate::test::stages::SuiteListener;
+use crate::test::{Suite, SuiteFaults};
 
 const COMPOSE: &str = "services:
   db: {command: sleep 9}
@@ -173,7 +180,6 @@ impl Setup {
         let mut campaign = Campaign {
             clock: suite.clock.clock(),
             limit: suite.clock.limit(self.seconds),
-
             ..Campaign::new(&Job { runner: &suite, document }, 0..UNLIMITED, &files)
         };
         campaign.options.sample.one_in = 0;
@@ -202,7 +208,7 @@ fn the_search_precedes_reports_and_shrinking() {
     assert!(ran.stages.starts_with("TrialRun Recording recorded Seeds"), "{}", ran.stages);
     assert!(ran.stages.ends_with("searched Rechecking Shrinking"), "{}", ran.stages);
     ran.assert(CampaignVerdict::Safety, "FAILS: 1 violation with a broken call");
-    assert_eq!((ran.ended.results.tally.runs, ran.ended.results.incomplete), (4, None));
+    assert_eq!((ran.ended.results.tally.runs, SuiteResults::of(&ran.ended.results).incomplete), (4, None));
     assert!(matches!(&ran.files[..], [file] if !file.contains("unconfirmed")), "{:?}", ran.files);
 }
 
@@ -250,7 +256,7 @@ fn a_violation_that_is_not_confirmed_in_time_leaves_the_exit_code() {
 fn fail_fast_confirms_at_once() {
     let ran = Setup { fail_fast: true, ..VIOLATING }.run();
     ran.assert(CampaignVerdict::Safety, "FAILS");
-    assert!(ran.seconds < 20 && ran.ended.results.incomplete.is_none(), "{}", ran.seconds);
+    assert!(ran.seconds < 20 && SuiteResults::of(&ran.ended.results).incomplete.is_none(), "{}", ran.seconds);
 }
 
 #[test]
@@ -268,7 +274,12 @@ fn an_interrupt_at_any_stage_gives_results() {
 fn a_suite_in_which_nothing_passes_ends_within_a_dozen_runs() {
     let ran = Setup { fails: |_| true, ..PASSING }.run();
     ran.assert(CampaignVerdict::Safety, "FAILS: 1 always failing test, in 4 of 4 seeds");
-    assert!(ran.seconds <= 12 && ran.ended.results.calls.is_none(), "{} {}", ran.seconds, ran.stages);
+    assert!(
+        ran.seconds <= 12 && SuiteResults::of(&ran.ended.results).calls.is_none(),
+        "{} {}",
+        ran.seconds,
+        ran.stages
+    );
 }
 
 #[test]

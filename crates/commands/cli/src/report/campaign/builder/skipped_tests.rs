@@ -60,6 +60,7 @@ pub(super) fn skip_summary(scenario: &ScenarioResults) -> String {
 mod tests {
     use super::*;
     use seedstorm_campaign::campaign::suite::SuiteTally;
+    use seedstorm_model::orchestrator::AssertionKind;
 
     #[test]
     fn skips_are_grouped_by_reason_and_name_the_services_that_no_run_has_used() {
