@@ -42,7 +42,7 @@ fn a_panic_is_reported_with_its_place_and_can_be_replayed() {
 #[test]
 fn a_campaign_continues_after_a_panic_and_shrinks_it() {
     let lab = sandbox_with_scenario();
-    let said = run_token_ring(&lab, "gate storms.json --seeds 20 --twice 5 --bug trusting-assert --json");
+    let said = run_token_ring(&lab, "gate storms.json --seeds 20 --recheck-every 5 --bug trusting-assert --json");
     assert_eq!(said.code, 101, "{}{}", said.out, said.err);
     assert!(!said.err.contains("panicked at"), "a campaign does not print panics: {}", said.err);
     let document = said.json();

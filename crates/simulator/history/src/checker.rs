@@ -193,8 +193,6 @@ pub struct CheckResult {
     pub keys: usize,
     /// The effort of the search.
     pub cost: SearchStats,
-    /// What registers held at first.
-    pub initial: Value,
 }
 
 /// Checks operations against a model. Registers hold nil at first, but for several that change together, reads show
@@ -280,7 +278,6 @@ fn check_by_key<M: Begin>(
         calls: Vec::new(),
         keys: left.len(),
         cost: SearchStats::default(),
-        initial: Value::Nil,
     };
     // A first pass with few steps finds simple violations before a hard key uses up the limits.
     for steps in [limits.steps.min(FIRST_PASS_STEPS), limits.steps] {

@@ -130,12 +130,6 @@ impl Tally {
         self.assertions.iter().filter(|(_, it)| it.kind == AssertionKind::Test).map(|(name, _)| name.as_str())
     }
 
-    /// Returns the lowest seed that failed.
-    #[must_use]
-    pub fn first_failure(&self) -> Option<Seed> {
-        self.findings.iter().map(|finding| finding.first.seed).min()
-    }
-
     /// Adds a run.
     pub fn add(&mut self, run: &SeedResult) {
         self.runs += 1;

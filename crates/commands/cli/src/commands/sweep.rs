@@ -76,7 +76,7 @@ pub struct Args {
     pub from: u64,
     /// Stop running a cell once the confidence interval of this metric is narrow enough, such as availability=1%,
     /// latency.p99=5% or failover_time.p50=10ms; checked after 50, 100, 200, 400, … seeds
-    #[arg(long, alias = "until", value_name = "METRIC=WIDTH")]
+    #[arg(long, value_name = "METRIC=WIDTH")]
     precision: Option<PrecisionTarget>,
     /// Draw these metrics, such as availability,latency.p99, and measure no others; can be repeated (see `guide
     /// measures`)

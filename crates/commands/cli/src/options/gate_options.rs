@@ -55,7 +55,7 @@ pub struct GateOptions {
     pub shard: Option<Shard>,
     /// Check determinism by repeating one in N runs in another process; 0 turns the check off. Except with unmodified
     /// binaries, runs are also repeated in this process
-    #[arg(long, alias = "twice", value_name = "N", default_value_t = RECHECK_EVERY)]
+    #[arg(long, value_name = "N", default_value_t = RECHECK_EVERY)]
     recheck_every: u64,
     #[command(flatten)]
     pub settings: SetArgs,

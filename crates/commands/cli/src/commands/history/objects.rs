@@ -83,7 +83,7 @@ impl Judge<'_> {
         })?;
         self.note_checked(&all);
         let (verdict, cost) = (Verdict::Unknown, SearchStats::default());
-        Ok(result.unwrap_or(CheckResult { verdict, key: None, calls: Vec::new(), keys: 0, cost, initial: Value::Nil }))
+        Ok(result.unwrap_or(CheckResult { verdict, key: None, calls: Vec::new(), keys: 0, cost }))
     }
 
     fn explanation(&self, kind: ObjectModel, result: &CheckResult) -> Result<Option<Explanation>, CliError> {

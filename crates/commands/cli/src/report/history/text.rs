@@ -353,9 +353,7 @@ pub fn text(report: &HistoryReport<'_>, format: TextFormat) -> String {
         let about = "from the values, which are pairs [KEY VALUE]; --plain-values reads them as they are";
         out.row("keys", &format!("{about}{verdict}"));
     }
-    if report.check_result.initial != Value::Nil {
-        out.row("initial", &format!("registers initially held {}", report.check_result.initial));
-    }
+
     let cost = report.check_result.cost;
     let [steps, configurations] =
         [(cost.steps, "step"), (cost.configurations, "configuration")].map(|(n, s)| plural(n, s));
