@@ -16,7 +16,7 @@ const GRACE: Duration = Duration::from_millis(60);
 
 /// Sets a flag when a time limit is reached or the program is interrupted. It ends when it is dropped.
 #[derive(Debug)]
-pub(crate) struct StopTimer {
+pub struct StopTimer {
     start: Instant,
     over: Arc<AtomicBool>,
     _ticker: Ticker,
@@ -24,13 +24,30 @@ pub(crate) struct StopTimer {
 
 impl StopTimer {
     pub(crate) fn new(time: Option<Duration>) -> Self {
-        let (start, over) = (Instant::now(), Arc::new(AtomicBool::new(false)));
-        let flag = Arc::clone(&over);
+        let start = Instant::now();
         let left = move || time.map_or(POLL_INTERVAL, |time| time.saturating_sub(start.elapsed()));
-        let ticker = Ticker::start(left().min(POLL_INTERVAL), move || {
-            let is_over = left().is_zero() || interrupt::stop_flag().load(Ordering::Relaxed);
-            flag.fetch_or(is_over, Ordering::Relaxed);
-            if is_over { POLL_INTERVAL } else { left().min(POLL_INTERVAL) }
+        let is_over = move || left().is_zero() || interrupt::stop_flag().load(Ordering::Relaxed);
+        Self::polling(start, is_over, move || left().min(POLL_INTERVAL))
+    }
+
+    /// Sets the flag once `is_over` returns true, and does not call that again.
+    pub fn when(is_over: impl Fn() -> bool + Send + 'static) -> Self {
+        Self::polling(Instant::now(), is_over, || POLL_INTERVAL)
+    }
+
+    fn polling(
+        start: Instant,
+        is_over: impl Fn() -> bool + Send + 'static,
+        interval: impl Fn() -> Duration + Send + 'static,
+    ) -> Self {
+        let over = Arc::new(AtomicBool::new(false));
+        let flag = Arc::clone(&over);
+        let ticker = Ticker::start(interval(), move || {
+            if flag.load(Ordering::Relaxed) || is_over() {
+                flag.store(true, Ordering::Relaxed);
+                return POLL_INTERVAL;
+            }
+            interval()
         });
         Self { start, over, _ticker: ticker }
     }
@@ -56,7 +73,7 @@ impl StopTimer {
     }
 
     /// The flag that ends a search.
-    pub(crate) fn flag(&self) -> &AtomicBool {
+    pub fn flag(&self) -> &AtomicBool {
         &self.over
     }
 
@@ -64,7 +81,7 @@ impl StopTimer {
         self.start.elapsed()
     }
 
-    pub(crate) fn has_fired(&self) -> bool {
+    pub fn has_fired(&self) -> bool {
         self.over.load(Ordering::Relaxed)
     }
 }

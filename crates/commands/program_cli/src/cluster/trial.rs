@@ -1,6 +1,6 @@
 //! Makes the trial runs of a cluster, which show whether it starts and whether its requests work.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
@@ -15,13 +15,11 @@ use super::Args;
 use super::nodes::Cluster;
 use seedstorm_cli::terminal::error::CliError;
 use seedstorm_cli::terminal::exit::Exit;
-use seedstorm_cli::terminal::ticker::Ticker;
+use seedstorm_cli::terminal::stop_timer::StopTimer;
 use seedstorm_cli::terminal::{heartbeat, interrupt};
 
 /// How long the test of a replicated store runs if no option limits it. All of its work ends within two minutes.
 pub(crate) const CLUSTER_TIME: Duration = Duration::from_secs(117).saturating_sub(GRACE);
-
-const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A trial run that has passed.
 pub(super) struct Trial<'e> {
@@ -56,16 +54,17 @@ impl<'e> Trials<'_, 'e> {
     fn complete(&self, job: &Job<'_>) -> Result<Scenario, CliError> {
         let has_limit = self.args.options.seeds.is_none() && self.args.options.time.is_none();
         let deadline = has_limit.then(|| self.started + CLUSTER_TIME / 2);
-        let shared = Arc::new((AtomicBool::new(false), OnceLock::new()));
-        let (polled, is_interrupted) = (Arc::clone(&shared), || interrupt::stop_flag().load(Ordering::Relaxed));
-        let _ticker = Ticker::start(POLL_INTERVAL, move || {
-            if is_interrupted() || deadline.is_some_and(|deadline| Instant::now() >= deadline) {
-                polled.1.get_or_init(activity::slowest);
-                polled.0.store(true, Ordering::Relaxed);
+        let is_interrupted = || interrupt::stop_flag().load(Ordering::Relaxed);
+        let slowest = Arc::new(OnceLock::new());
+        let noted = Arc::clone(&slowest);
+        let timer = StopTimer::when(move || {
+            let is_over = is_interrupted() || deadline.is_some_and(|deadline| Instant::now() >= deadline);
+            if is_over {
+                noted.get_or_init(activity::slowest);
             }
-            POLL_INTERVAL
+            is_over
         });
-        match (activity::cancellable(Some(&shared.0), || job.prepare(Seed(0))), shared.1.get()) {
+        match (activity::cancellable(Some(timer.flag()), || job.prepare(Seed(0))), slowest.get()) {
             _ if is_interrupted() => Err(CliError::new(Exit::Interrupted, "interrupted during the trial run")),
             (Err(_), Some(slowest)) => {
                 let place = slowest.as_ref().map(|run| format!(" ({})", heartbeat::describe(run))).unwrap_or_default();

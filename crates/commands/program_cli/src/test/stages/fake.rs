@@ -21,7 +21,6 @@ use seedstorm_model::property::{PropertyInfo, Violation};
 use seedstorm_model::protocol::ProtocolInfo;
 use serde_json::{Value, json};
 
-
 /// A suite with the one test `it`. Each run takes a second.
 pub(super) struct FakeSuite {
     pub(super) clock: FakeClock,

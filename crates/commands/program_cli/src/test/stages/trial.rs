@@ -4,7 +4,7 @@ use super::events::SuiteEvent;
 use super::events::SuiteListener;
 use super::events::TRIAL_RUN;
 use super::suite::{Suite, SuiteFaults};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -16,11 +16,11 @@ use seedstorm_campaign::campaign::Job;
 use seedstorm_kernel::activity::{self, EndedTests};
 use seedstorm_kernel::scenario::{Scenario, ScenarioError};
 
-use seedstorm_cli::pipeline::budget::{POLL_INTERVAL, TimeLimit};
+use seedstorm_cli::pipeline::budget::TimeLimit;
 use seedstorm_cli::pipeline::campaign::Campaign;
 use seedstorm_cli::terminal::error::CliError;
 use seedstorm_cli::terminal::events::Event;
-use seedstorm_cli::terminal::ticker::Ticker;
+use seedstorm_cli::terminal::stop_timer::StopTimer;
 
 /// If a suite does not fit into the default time, its seeds run one in this many of the tests that have.
 const SEEDS_RUN_ONE_IN: usize = 5;
@@ -57,22 +57,16 @@ fn complete(
     job: &Job<'_>,
     limit: TimeLimit,
 ) -> (Option<Result<Scenario, ScenarioError>>, EndedTests) {
-    let shared = Arc::new((AtomicBool::new(false), Mutex::new(EndedTests::default())));
-    let (polled, clock) = (Arc::clone(&shared), campaign.clock.clone());
-    let is_stated = suite.has_stated_limit;
-    let ticker = Ticker::start(POLL_INTERVAL, move || {
-        let (stop, tests) = &*polled;
-        let has_test = !tests.lock().unwrap_or_else(PoisonError::into_inner).is_empty();
+    let tests = Arc::new(Mutex::new(EndedTests::default()));
+    let (ended, clock, is_stated) = (Arc::clone(&tests), campaign.clock.clone(), suite.has_stated_limit);
+    let timer = StopTimer::when(move || {
+        let has_test = !ended.lock().unwrap_or_else(PoisonError::into_inner).is_empty();
         let is_late = matches!(limit, TimeLimit::Strict(deadline) if (clock.now)() >= deadline);
-        stop.fetch_or(is_late && (is_stated || has_test) || clock.interrupt.load(Ordering::Relaxed), Ordering::Relaxed);
-        POLL_INTERVAL
+        is_late && (is_stated || has_test) || clock.interrupt.load(Ordering::Relaxed)
     });
-    let (stop, tests) = &*shared;
     let prepare = || job.prepare(Seed(campaign.options.sample.first)).map(|(scenario, _)| scenario);
-    let result = activity::noting_tests(tests, || activity::cancellable(Some(stop), prepare));
-    drop(ticker);
-    let is_cancelled =
-        result.is_err() && stop.load(Ordering::Relaxed) || campaign.clock.interrupt.load(Ordering::Relaxed);
+    let result = activity::noting_tests(&tests, || activity::cancellable(Some(timer.flag()), prepare));
+    let is_cancelled = result.is_err() && timer.has_fired() || campaign.clock.interrupt.load(Ordering::Relaxed);
     let tests = tests.lock().unwrap_or_else(PoisonError::into_inner).clone();
     ((!is_cancelled).then_some(result), tests)
 }
