@@ -44,7 +44,7 @@ impl Stages for ProgramCampaigns {
     }
 
     fn default_time(&self, job: &Job<'_>) -> Option<DefaultTime> {
-        if StoreTest::of(job.document.value()).is_some() {
+        if StoreTest::of(&job.document).is_some() {
             return Some(DefaultTime { time: CLUSTER_TIME, is_test: true });
         }
         let is_compose = job.document.origin().is_some_and(|origin| origin.is_compose);

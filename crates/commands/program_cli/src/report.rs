@@ -17,7 +17,7 @@ pub(crate) struct ProgramSections;
 impl SectionTypes for ProgramSections {
     fn of_job(&self, job: &Job<'_>) -> Sections {
         let mut sections = Sections::default();
-        if let Some(store) = StoreTest::of(job.document.value()) {
+        if let Some(store) = StoreTest::of(&job.document) {
             sections.insert(StoreResults { store });
         }
         sections

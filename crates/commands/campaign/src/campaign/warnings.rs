@@ -23,10 +23,16 @@ pub struct RunWarning {
 }
 
 impl RunWarning {
-    /// The words before the first colon, without numbers.
+    /// The words before the first colon, which say what has happened. The rest gives details and advice.
+    #[must_use]
+    pub fn headline(text: &str) -> &str {
+        text.split_once(':').map_or(text, |(headline, _)| headline)
+    }
+
+    /// The headline without numbers.
     #[must_use]
     pub fn kind(&self) -> String {
-        self.text.chars().take_while(|&char| char != ':').filter(|char| !char.is_ascii_digit()).collect()
+        Self::headline(&self.text).replace(|char: char| char.is_ascii_digit(), "")
     }
 }
 

@@ -1,16 +1,17 @@
 //! What a sweep keeps of one run: the violated property and the measured values.
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
-use serde::{Deserialize, Serialize};
-
-use super::course::RunCourse;
-use super::wire::{self, Observations, Part};
 use seedstorm_base::rng::Digest;
 use seedstorm_base::time::Span;
 use seedstorm_kernel::sim::{Availability, Liveness, Outcome};
 use seedstorm_model::orchestrator::REPORTED;
 use seedstorm_model::property::measure::{Measure, Reading, Waits};
+use serde::{Deserialize, Serialize};
+
+use super::course::RunCourse;
+use super::wire::{self, Observations, Part};
 
 /// One run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -267,30 +268,52 @@ fn downtime_per_year(clients: &Availability) -> Measure {
     )
 }
 
+/// The name of the share of the time in which the system served.
+pub const UPTIME: &str = "served_time_share";
+/// The name of the share of operations that were answered in time.
+pub const AVAILABILITY: &str = "availability";
+
+/// Defines [`UPTIME`]. With `goes_on`, the runs continue after the faults have stopped.
+#[must_use]
+pub fn uptime_definition(goes_on: bool) -> String {
+    format!(
+        "uptime: the share of the time{} in which no failure kept requests waiting; the rest is downtime, except for \
+         the first leader election",
+        measured_period(goes_on)
+    )
+}
+
+/// Defines [`AVAILABILITY`] in the same way, with the given words for the deadline of operations.
+#[must_use]
+pub fn availability_definition(deadline: &str, goes_on: bool) -> String {
+    format!(
+        "the share of operations that were answered within {deadline}, of all that were due{}, and after the first \
+         leader election if there is one",
+        measured_period(goes_on)
+    )
+}
+
+fn measured_period(goes_on: bool) -> &'static str {
+    if goes_on { " before the faults stopped" } else { "" }
+}
+
 fn client_measures(clients: &Availability) -> Vec<Measure> {
+    static UPTIME_DEFINITION: LazyLock<String> = LazyLock::new(|| uptime_definition(true));
+    static AVAILABILITY_DEFINITION: LazyLock<String> =
+        LazyLock::new(|| availability_definition("their deadline", true));
+
     let in_time = Reading::Share { part: clients.in_time.into(), whole: clients.due.into() };
     let gaps = if clients.due > 0 { vec![clients.longest_gap] } else { Vec::new() };
     let served = clients.served_time.map_or((0, 0), |served| (served.part.0.into(), served.whole.0.into()));
     vec![
-        Measure::new(
-            "served_time_share",
-            "uptime: the share of the time before the faults stopped in which no failure kept requests waiting; \
-             the rest is downtime, except for the first leader election",
-            Reading::TimeShare { part: served.0, whole: served.1 },
-        )
-        .larger_is_better(),
+        Measure::new(UPTIME, &UPTIME_DEFINITION, Reading::TimeShare { part: served.0, whole: served.1 })
+            .larger_is_better(),
         Measure::new(
             "outage",
             "downtime: how long each failure that clients noticed kept their requests waiting (RTO)",
             Reading::Waits(clients.outages.clone()),
         ),
-        Measure::new(
-            "availability",
-            "the share of operations that were answered within their deadline, of all that were due before the \
-             faults stopped, and after the first leader election if there is one",
-            in_time,
-        )
-        .larger_is_better(),
+        Measure::new(AVAILABILITY, &AVAILABILITY_DEFINITION, in_time).larger_is_better(),
         Measure::new(
             "latency",
             "the time from when an operation was scheduled to start until its response, after the first leader election \

@@ -1,13 +1,17 @@
 //! What the test of a replicated store looks at, so that its verdict can say what it does not.
 
-use seedstorm_application::spec::PROTOCOL;
+use seedstorm_application::settings::FaultLevel;
+use seedstorm_application::spec::{CLIENT_GROUP, GROUPS, PROTOCOL};
+use seedstorm_application::stored;
+use seedstorm_base::json;
+use seedstorm_base::rng::Seed;
 use seedstorm_campaign::campaign::Coverage;
-use seedstorm_campaign::campaign::sections::{Section, Sections};
-use serde::{Deserialize, Serialize};
-use serde_json::Value;
-
 use seedstorm_campaign::campaign::coverage::CoverageGap;
+use seedstorm_campaign::campaign::sections::{Section, Sections};
 use seedstorm_campaign::campaign::tally::Tally;
+use seedstorm_kernel::scenario::{Document, Nodes};
+use seedstorm_operations::Promise;
+use serde::{Deserialize, Serialize};
 
 /// A pass is vacuous unless one in this many operations succeeds. In correct stores, two of three do.
 const SERVES_EVERY: u64 = 10;
@@ -59,18 +63,29 @@ impl StoreTest {
         (succeeded * SERVES_EVERY < operations).then_some(CoverageGap::Served { succeeded, operations })
     }
 
-    /// The test that the JSON of a scenario states, if it is one of a store.
-    pub(crate) fn of(scenario: &Value) -> Option<Self> {
-        let params = &scenario["params"];
-        let requests = params["client"].get("requests").filter(|_| scenario["protocol"] == PROTOCOL)?;
-        let is_named = |name: &&String| params["servers"].as_array().is_none_or(|all| all.iter().any(|it| it == *name));
-        let groups = scenario["nodes"].as_object().into_iter().flat_map(|groups| groups.keys());
+    /// The test that a scenario states, if it is one of a store.
+    pub(crate) fn of(document: &Document) -> Option<Self> {
+        if document.protocol() != Some(PROTOCOL) {
+            return None;
+        }
+        let scenario = document.resolve(Seed(0)).ok()?;
+        let settings = stored::read(&scenario.params).ok()?;
+        let requests = settings.store_requests()?;
+        let promise = scenario.workload.get("promise").and_then(|it| json::from_value::<Promise>(it).ok());
+        let unasked = match (&scenario.nodes, &settings.servers) {
+            (Nodes::Groups(groups), Some(servers)) => groups
+                .keys()
+                .filter(|name| *name != GROUPS[CLIENT_GROUP] && !servers.names().contains(name))
+                .cloned()
+                .collect(),
+            _ => Vec::new(),
+        };
         Some(Self {
-            unasked: groups.filter(|name| *name != "client" && !is_named(name)).cloned().collect(),
+            checks_reads: promise != Some(Promise::Durable),
+            has_cas: requests.cas.is_some(),
+            has_mixtures: settings.fault_level == Some(FaultLevel::Cluster),
+            unasked,
             scenario: None,
-            checks_reads: scenario["workload"]["promise"] != "durable",
-            has_cas: requests["cas"].is_string(),
-            has_mixtures: params["fault_level"] == "cluster",
         })
     }
 }

@@ -285,7 +285,7 @@ fn passing_headline(absences: &[String], outcome: &Outcome) -> (TextStyle, Strin
     let failing = outcome.by_operation.iter().filter(|(_, counts)| counts.ok == 0);
     let mut caveats: Vec<String> = undecided.map(|line| format!("{} had no verdict", line.info.name)).collect();
     caveats.extend(failing.map(|(name, _)| format!("no {name} succeeded")));
-    caveats.extend(outcome.report.notes.iter().filter_map(|note| note.split(':').next().map(str::to_owned)));
+    caveats.extend(outcome.report.notes.iter().map(|note| RunWarning::headline(note).to_owned()));
     let evaluated = outcome.properties.iter().filter(|line| line.evaluated > 0).count();
     let untested = outcome.assertions.values().find_map(|command| command.untested.as_ref());
     if let Some(why) = untested.filter(|_| outcome.by_operation.is_empty()) {

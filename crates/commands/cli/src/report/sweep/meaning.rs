@@ -4,7 +4,8 @@ use seedstorm_campaign::runner::PROGRAM;
 use serde_json::Value;
 
 use crate::sweep::design::Design;
-use crate::sweep::sample::{Metric, RECOVERY};
+use crate::sweep::results::Header;
+use crate::sweep::sample::{AVAILABILITY, Metric, RECOVERY, UPTIME, availability_definition, uptime_definition};
 use seedstorm_base::json;
 use seedstorm_base::time::Span;
 use seedstorm_model::workload::ClientPolicy;
@@ -18,20 +19,18 @@ pub(super) fn has_liveness_check(design: &Design) -> bool {
     design.scenario["protocol"] != PROGRAM
 }
 
-/// Describes a metric for the runs of this design.
-pub(super) fn meaning(metric: &Metric, design: &Design) -> String {
-    if metric.name == RECOVERY && has_liveness_check(design) {
-        return LIVENESS_CHECK.to_owned();
+/// Describes a metric for the runs of a sweep.
+pub(super) fn meaning(metric: &Metric, header: &Header) -> String {
+    let design = &header.design;
+    let goes_on = is_varied(design, "settle") || span(&design.scenario["settle"]) != Some(Span::ZERO);
+    match metric.name.as_str() {
+        RECOVERY if has_liveness_check(design) => LIVENESS_CHECK.to_owned(),
+        // The metrics of applications and of earlier versions have other definitions under the same names.
+        _ if design.application.is_some() || header.metrics_edition == 0 => metric.about.clone(),
+        UPTIME => uptime_definition(goes_on),
+        AVAILABILITY => availability_definition(&deadline(design), goes_on),
+        _ => metric.about.clone(),
     }
-    let mut about = metric.about.clone();
-    if !is_varied(design, "settle") && span(&design.scenario["settle"]) == Some(Span::ZERO) {
-        // Result files of earlier versions have the second wording.
-        about = about.replace(" before the faults stopped", "").replace(" before the heal", "");
-    }
-    if metric.name == "availability" {
-        about = about.replace("their deadline", &deadline(design));
-    }
-    about
 }
 
 /// Names the deadline of operations, and the setting that it comes from.
@@ -71,22 +70,23 @@ mod tests {
     fn described(scenario: Value, axis: &str) -> String {
         let vary = vec![Axis::parse(axis).unwrap()];
         let design = Design { vary, ..Design::from_scenario(&scenario) };
-        let (name, about) =
-            ("availability".to_owned(), "within their deadline, due before the faults stopped".to_owned());
-        meaning(&Metric { name, about, unit: Unit::Share, more_is_better: true }, &design)
+        let metric =
+            Metric { name: AVAILABILITY.into(), about: String::new(), unit: Unit::Share, more_is_better: true };
+        meaning(&metric, &Header::new(String::new(), None, design))
     }
 
     #[test]
     fn the_deadline_is_named_if_all_runs_have_the_same() {
         let own = json!({ "settle": "0s", "workload": { "timeout": "1s", "deadline": "2s" } });
-        assert_eq!(described(own.clone(), "nodes=3"), "within their deadline of 2s (workload.deadline), due");
-        assert_eq!(described(own, "workload.deadline=1s,3s"), "within their deadline (workload.deadline), due");
         let drawn = json!({ "settle": "0s", "workload": { "timeout": { "one_of": ["1s", "2s"] } } });
-        assert_eq!(
-            described(drawn, "settle=0s,1s"),
-            "within their deadline (workload.timeout), due before the faults stopped"
-        );
-        let usual = "within their deadline of 500ms (workload.timeout), due before the faults stopped";
-        assert_eq!(described(json!({}), "nodes=3"), usual);
+        for (scenario, axis, expected) in [
+            (own.clone(), "nodes=3", "deadline of 2s (workload.deadline), of all that were due,"),
+            (own, "workload.deadline=1s,3s", "deadline (workload.deadline), of all that were due,"),
+            (drawn, "settle=0s,1s", "deadline (workload.timeout), of all that were due before the faults stopped,"),
+            (json!({}), "nodes=3", "of 500ms (workload.timeout), of all that were due before the faults stopped,"),
+        ] {
+            let meaning = described(scenario, axis);
+            assert!(meaning.contains(expected), "{meaning}");
+        }
     }
 }

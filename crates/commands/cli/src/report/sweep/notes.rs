@@ -227,7 +227,7 @@ fn unseen_disagreement(results: &Results) -> Option<String> {
 }
 
 fn why_no_value(results: &Results, name: &str) -> String {
-    let meaning = results.metric(name).map(|metric| format!(" ({})", meaning(&metric, &results.header.design)));
+    let meaning = results.metric(name).map(|metric| format!(" ({})", meaning(&metric, &results.header)));
     format!(
         "{name} was requested, but has no value in any cell: no run measured it; check that what it measures happens{}, \
          and that runs are long enough for it",

@@ -255,7 +255,7 @@ impl Page<'_> {
         let figures = self.results.figures();
         let has_figure = |metric: &&Metric| figures.iter().any(|figure| metric_of(figure) == metric.name);
         for metric in self.results.metrics.iter().filter(has_figure) {
-            let about = meaning(metric, &self.results.header.design);
+            let about = meaning(metric, &self.results.header);
             writeln!(page, "<dt>{}<dd>{}", Escaped(&metric.name), Escaped(about))?;
         }
         writeln!(page, "<dt>{VIOLATIONS}<dd>share of runs that violated a property</dl>")?;

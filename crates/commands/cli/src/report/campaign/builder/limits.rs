@@ -145,7 +145,7 @@ pub(super) fn caveats(scenarios: &[ScenarioResults]) -> String {
     }
     if let [scenario] = scenarios {
         let everywhere = scenario.tally.warnings.iter().filter(|warning| warning.runs == scenario.tally.runs);
-        let everywhere = everywhere.filter_map(|warning| warning.text.split(':').next());
+        let everywhere = everywhere.map(|warning| RunWarning::headline(&warning.text));
         text.extend(everywhere.map(|warning| format!("; in every run, {warning}")).collect::<BTreeSet<String>>());
     }
     let restarts = scenarios.iter().flat_map(|scenario| &scenario.tally.restarts);

@@ -21,7 +21,7 @@ impl ChartBuilder<'_> {
             (Some(least), Some(most)) => format!("{} to {} per point", count(*least), plural(*most, "run")),
             _ => "no runs".to_owned(),
         };
-        let mut about = meaning(metric, self.design);
+        let mut about = meaning(metric, &self.results.header);
         if let Some(first) = about.get(..1) {
             about.replace_range(..1, &first.to_uppercase());
         }

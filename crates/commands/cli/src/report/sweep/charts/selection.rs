@@ -18,6 +18,7 @@ use crate::sweep::chart_spec::{ChartSpec, Kind, Side};
 use crate::sweep::design::{Design, is_part_of, is_violation};
 use crate::sweep::prepared::related_to;
 use crate::sweep::results::Results;
+use crate::sweep::sample::{AVAILABILITY, UPTIME};
 use crate::sweep::sample::{VIOLATIONS, metric_of};
 use seedstorm_model::orchestrator::REPORTED;
 
@@ -29,10 +30,6 @@ pub const FEATURED: usize = 4;
 
 /// Number of charts that a sweep draws unless the user names metrics. Losses and violations come on top.
 const USUAL_CHARTS: usize = 3;
-
-/// Uptime is misleading if it exceeds the availability by more than this. Two-phase commit stays up under message loss,
-/// because no node fails, although it aborts most transactions.
-const UPTIME_EXCESS_MAX: f64 = 0.1;
 
 /// The figures that may be drawn by default, each with its rank on the page. What a protocol is there for comes first,
 /// then what clients see, then causes and costs.
@@ -73,8 +70,6 @@ const BLOCKING: [&str; 2] = ["blocked_time.p90", "blocked_until_restart"];
 
 /// What clients lose. A figure is drawn by default if it is above zero in some cell, and then before all others.
 const LOSSES: [&str; 3] = ["lost_per_1000_crashes", "longest_loss.p90", "deleted_reads"];
-
-const AVAILABILITY: &str = "availability";
 
 const USUAL_LATENCY: &str = "latency.p50";
 
