@@ -1,5 +1,6 @@
 //! Parses the command line, and runs its command.
 
+mod abilities;
 mod check;
 mod first_steps;
 mod guessed_options;
@@ -21,6 +22,7 @@ use crate::terminal::console::Console;
 use crate::terminal::error::CliError;
 pub use crate::terminal::exit::Exit;
 use crate::terminal::{heartbeat, interrupt};
+use abilities::Abilities;
 pub use scripted::{Cluster, simulate};
 use seedstorm_campaign::runner::Runner;
 use seedstorm_campaign::shipped;
@@ -28,9 +30,10 @@ use seedstorm_kernel::panics::catch_panic;
 
 /// seedstorm is a deterministic fault-injection simulator for distributed systems.
 ///
-/// It runs built-in protocols such as Raft, your replicated store, or your application with its own tests. In virtual
-/// time on one machine, it injects partitions, delays, crashes and lost writes, and checks invariants. One seed decides
-/// every fault and every race, so you can replay a failure exactly.
+/// It runs {built-in:built-in protocols such as Raft}{own:the protocols that `list` shows}{programs:, your replicated
+/// store, or your application with its own tests}. In virtual time on one machine, it injects partitions, delays,
+/// crashes and lost writes, and checks invariants. One seed decides every fault and every race, so you can replay a
+/// failure exactly.
 #[derive(Debug, Parser)]
 #[command(name = "seedstorm", version, propagate_version = true, max_term_width = 100, arg_required_else_help = true)]
 struct Cli {
@@ -77,7 +80,7 @@ fn run_command(words: &[OsString], runners: &[&dyn Runner]) -> u8 {
         Console::new(false).print_stderr(&text);
         return Exit::Input.code();
     }
-    let Parsed { command, is_hidden } = match parse(words) {
+    let Parsed { command, is_hidden } = match parse(words, runners) {
         Ok(parsed) => parsed,
         Err(error) => return report_usage_error(&first_steps::with_right_command(error, words, runners), words),
     };
@@ -101,7 +104,7 @@ fn run_command(words: &[OsString], runners: &[&dyn Runner]) -> u8 {
 pub fn run_captured(runners: &[&dyn Runner], args: &[String], patience: Duration) -> (Exit, String) {
     let words: Vec<OsString> =
         ["seedstorm"].into_iter().chain(args.iter().map(String::as_str)).map(OsString::from).collect();
-    let command = match parse(&words) {
+    let command = match parse(&words, runners) {
         Ok(parsed) => parsed.command,
         Err(error) => return (Exit::Input, error.to_string()),
     };
@@ -121,7 +124,13 @@ pub fn run_captured(runners: &[&dyn Runner], args: &[String], patience: Duration
 
 fn command() -> clap::Command {
     let added = COMMANDS.get().iter().map(|added| (added.options.define)(clap::Command::new(added.name)));
-    help::with_groups(Cli::command().subcommands(added))
+    Cli::command().subcommands(added)
+}
+
+/// The commands with the help of this program.
+fn described_command(runners: &[&dyn Runner]) -> clap::Command {
+    let abilities = Abilities::of(runners);
+    help::with_groups(abilities.fit_command(command()), &abilities)
 }
 
 struct Parsed {
@@ -130,9 +139,11 @@ struct Parsed {
     is_hidden: bool,
 }
 
-fn parse(words: &[OsString]) -> Result<Parsed, clap::Error> {
+fn parse(words: &[OsString], runners: &[&dyn Runner]) -> Result<Parsed, clap::Error> {
     let mut all = command();
-    let matches = all.try_get_matches_from_mut(words)?;
+    // Only the help and errors need the descriptions.
+    let matches =
+        all.try_get_matches_from_mut(words).or_else(|_| described_command(runners).try_get_matches_from(words))?;
     let (name, own) = matches.subcommand().unwrap_or(("", &matches));
     let command = match COMMANDS.get().iter().find(|added| added.name == name) {
         Some(added) => (added.options.parse)(own)?,
@@ -210,7 +221,7 @@ impl Command for GeneralCommand {
             Self::New(args) => new::execute(args, runners, console),
             Self::Guide(args) => guide::execute(args, console),
             Self::Skill(args) => skill::execute(args, console),
-            Self::Completions(args) => Ok(completions::execute(args, command(), runners, console)),
+            Self::Completions(args) => Ok(completions::execute(args, described_command(runners), runners, console)),
         }
     }
 }

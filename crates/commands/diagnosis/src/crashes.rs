@@ -41,7 +41,7 @@ use seedstorm_model::fault::FaultPlan;
 use seedstorm_model::fault::spec::Faults;
 use seedstorm_model::process::anchor::Route;
 
-/// Test crash consistency: cut the power at every distinct point where a program changes a file
+/// {services} Test crash consistency: cut the power at every distinct point where a program changes a file
 ///
 /// seedstorm runs the scenario once without its faults, and records the system calls that change or sync a file. It
 /// then repeats the run with one power failure after each such point, and tries several states in which the failure

@@ -30,7 +30,7 @@ use seedstorm_cli::terminal::exit::Exit;
 use seedstorm_cli::terminal::progress::Progress;
 use trial::Trials;
 
-/// Test a replicated store, from the start lines of its nodes
+/// {programs} Test a replicated store, from the start lines of its nodes
 ///
 /// Each line of the Procfile runs unchanged, on a machine with its own disk and its own copy of the directory. All
 /// share localhost. Clients write and read keys while nodes are partitioned, paused and killed, and lose power. The

@@ -13,7 +13,7 @@ use seedstorm_cli::terminal::units::wall_time;
 use seedstorm_image::Listed;
 use seedstorm_kernel::runner::Runner;
 
-/// List or remove the cached container images
+/// {programs} List or remove the cached container images
 ///
 /// The cache is the directory in SEEDSTORM_CACHE, or ~/.cache/seedstorm if that variable is not set. A tag is pulled
 /// only once, unless `pull_policy` says otherwise; to get a newer image, remove the cached one.

@@ -32,7 +32,7 @@ use seedstorm_kernel::scenario::{Document, ScenarioError};
 use seedstorm_model::orchestrator::AssertionKind;
 use serde_json::Map;
 
-/// Set up a test for a Compose file, and check that the application runs without faults
+/// {programs} Set up a test for a Compose file, and check that the application runs without faults
 ///
 /// If none of the images can be pulled or built, seedstorm proposes programs that are installed on this machine
 /// instead. It writes these settings to a file next to the Compose file, such as compose.seedstorm.yaml, which only

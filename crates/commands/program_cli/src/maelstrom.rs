@@ -25,7 +25,7 @@ use seedstorm_kernel::runner::runner_named;
 use seedstorm_kernel::scenario::Document;
 use seedstorm_kernel::sim::{Record, RecordKind, Tracer};
 
-/// Test a Maelstrom node, written in any language
+/// {programs} Test a Maelstrom node, written in any language
 ///
 /// Accepts the options of `maelstrom test`, and prints the same metrics. The nodes run in virtual time, and the same
 /// seed gives the same run. The exit codes are those of `run`, or with --seeds those of `gate`.

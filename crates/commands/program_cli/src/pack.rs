@@ -28,7 +28,7 @@ use seedstorm_cli::terminal::shell::quote;
 use seedstorm_kernel::scenario::Reproducer;
 use usage::Usage;
 
-/// Pack a reproducer with its container images and mounted files into a tar archive
+/// {programs} Pack a reproducer with its container images and mounted files into a tar archive
 ///
 /// Anyone who unpacks the archive can replay the run without a registry or a checkout. The archive has only the files
 /// that the run has used, and never .git or programs that are installed on the host.

@@ -14,37 +14,38 @@ use seedstorm_kernel::scenario::{Document, ScenarioError};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct SuiteArgs {
-    /// Compose file with the services, or a scenario that names one; can be repeated [default: the Compose file of the
-    /// working directory, if there is one]
+    /// {programs} Compose file with the services, or a scenario that names one; can be repeated [default: the Compose
+    /// file of the working directory, if there is one]
     #[arg(short = 'f', long = "file", value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// Do not use the Compose file of the working directory
+    /// {programs} Do not use the Compose file of the working directory
     #[arg(long, conflicts_with = "files")]
     no_compose: bool,
-    /// Take the services and the variables from this job of a GitHub workflow, such as ci.yml:test
+    /// {programs} Take the services and the variables from this job of a GitHub workflow, such as ci.yml:test
     #[arg(long, value_name = "FILE:JOB")]
     workflow: Option<String>,
     #[command(flatten)]
     pub(crate) only: OnlyArgs,
-    /// Run the command in a container of this service, as `docker compose run` does
+    /// {programs} Run the command in a container of this service, as `docker compose run` does
     #[arg(long, value_name = "NAME")]
     service: Option<String>,
-    /// Run the command in the running container of this service, as `docker compose exec` does
+    /// {programs} Run the command in the running container of this service, as `docker compose exec` does
     #[arg(long, value_name = "NAME", conflicts_with = "service")]
     exec: Option<String>,
-    /// Run this shell command once the services are ready, such as a migration; can be repeated
+    /// {programs} Run this shell command once the services are ready, such as a migration; can be repeated
     #[arg(long, value_name = "COMMAND")]
     setup: Vec<String>,
-    /// Run this shell command on a machine of its own, and let the tests wait for its ports; can be repeated
+    /// {programs} Run this shell command on a machine of its own, and let the tests wait for its ports; can be repeated
     #[arg(long, value_name = "COMMAND")]
     start: Vec<String>,
-    /// Pass this variable to the commands; can be repeated. Variables that are not named are not passed
+    /// {programs} Pass this variable to the commands; can be repeated. Variables that are not named are not passed
     #[arg(short, long, value_name = "NAME[=VALUE]")]
     env: Vec<String>,
-    /// Pass the variables in this file to the commands; can be repeated
+    /// {programs} Pass the variables in this file to the commands; can be repeated
     #[arg(long, value_name = "FILE")]
     env_file: Vec<String>,
-    /// Command that runs the tests [default: `command` under x-seedstorm, or else the test service of the Compose file]
+    /// {programs} Command that runs the tests [default: `command` under x-seedstorm, or else the test service of the
+    /// Compose file]
     #[arg(last = true, value_name = "COMMAND")]
     command: Vec<String>,
 }

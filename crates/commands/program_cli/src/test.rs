@@ -42,7 +42,7 @@ use seedstorm_cli::terminal::progress::Progress;
 use seedstorm_cli::terminal::shell::command;
 use seedstorm_cli::terminal::units::{first_seed, wall_time};
 
-/// Find bugs and flaky tests with the test command that you have
+/// {programs} Find bugs and flaky tests with the test command that you have
 ///
 /// For example, `seedstorm test -- pytest` starts the services of the Compose file in this directory, if there is one,
 /// and runs pytest in two ways. Each call between the services is broken once, and pairs of requests race. The

@@ -54,7 +54,7 @@ pub(super) fn with_right_command(mut error: clap::Error, words: &[OsString], run
         ErrorKind::InvalidSubcommand => {
             let rest: String = words[2..].iter().map(|word| format!(" {}", quote(&word.to_string_lossy()))).collect();
             Some(
-                meant(word)
+                meant(word, runners)
                     .map(|meant| meant + &rest)
                     .map_or_else(|| format!("`{}` lists the commands", command("--help")), question),
             )
@@ -92,7 +92,7 @@ fn meant_by_list(words: &[OsString], runners: &[&dyn Runner]) -> Option<String> 
     runners.iter().any(|runner| runner.name() == word).then(|| format!("list --protocol {word}"))
 }
 
-fn meant(word: &str) -> Option<String> {
+fn meant(word: &str, runners: &[&dyn Runner]) -> Option<String> {
     if [".json", ".yaml", ".yml"].iter().any(|ending| word.ends_with(ending))
         || shipped::scenario(Path::new(word)).is_some()
     {
@@ -102,7 +102,7 @@ fn meant(word: &str) -> Option<String> {
     if ["questions", "sweeps", "scenarios", "protocols"].contains(&word) {
         return Some(format!("list {word}"));
     }
-    let all = super::command();
+    let all = super::described_command(runners);
     let names = all.get_subcommands().filter(|command| !command.is_hide_set()).map(clap::Command::get_name);
     let other = OTHER_NAMES.iter().find(|(_, others)| others.contains(&word)).map(|(name, _)| *name);
     other.or((word == "version").then_some("--version")).or_else(|| closest_name(word, names)).map(str::to_owned)

@@ -1,6 +1,8 @@
 //! The main page of the help, which groups the commands by task.
 
+use super::abilities::Abilities;
 use crate::terminal::exit;
+use crate::terminal::shell::program_name;
 
 /// The commands of each group, with summaries that fit into 80 columns.
 const GROUPS: &[(&str, &[(&str, &str)])] = &[
@@ -47,38 +49,56 @@ const GROUPS: &[(&str, &[(&str, &str)])] = &[
         "Look things up",
         &[
             ("guide", "Read or search the guide"),
-            ("list", "List questions, sweeps, scenarios, protocols, bugs and faults"),
+            ("list", "List {built-in:questions, sweeps, }scenarios, protocols, bugs and faults"),
             ("schema", "Print the JSON schema of scenario files or of sweep files"),
             ("help", "Print the options of a command, as `COMMAND --help` does"),
         ],
     ),
 ];
 
-const EXAMPLES: &str = "  seedstorm gate raft --bug no-log-check --seeds 50
-      Inject a bug into the built-in Raft, find it, and save a reproducer.
-  seedstorm replay failures/default-raft*.reproducer.json --open
-      Repeat that run, and open its HTML report.
-  seedstorm sweep raft --vary loss=0%..30%
-      Chart how the built-in Raft copes with lost messages.
-  seedstorm list sweeps
-      See which prepared sweep answers which textbook question.
-      `list questions` also has scenarios, and the answers.
-  seedstorm test -- pytest
-      Run your tests under the timing of a busy machine, and with broken calls.";
+/// Commands, each with what it does. Their marks select those for this program.
+const EXAMPLES: &[(&str, &str)] = &[
+    (
+        "{built-in} gate raft --bug no-log-check --seeds 50",
+        "Inject a bug into the built-in Raft, find it, and save a reproducer.",
+    ),
+    ("{built-in} replay failures/default-raft*.reproducer.json --open", "Repeat that run, and open its HTML report."),
+    ("{built-in} sweep raft --vary loss=0%..30%", "Chart how the built-in Raft copes with lost messages."),
+    (
+        "{built-in} list sweeps",
+        "See which prepared sweep answers which textbook question.\n      `list questions` also has scenarios, and the answers.",
+    ),
+    ("{files-only} new {protocol} > mine.json", "Write a scenario to edit."),
+    (
+        "{own} gate {scenarios:{protocol}}{files-only:mine.json}",
+        "Search for bugs with many seeds, and save a reproducer of each.",
+    ),
+    ("{own} replay failures/NAME.reproducer.json --open", "Repeat such a run, and open its HTML report."),
+    (
+        "{own} sweep {scenarios:{protocol}}{files-only:mine.json} --vary loss=0%..30%",
+        "Measure how it copes with lost messages.",
+    ),
+    ("{programs} test -- pytest", "Run your tests under the timing of a busy machine, and with broken calls."),
+];
 
-/// Replaces clap's flat list of commands. A group lists only the commands that this build has.
-pub(super) fn with_groups(command: clap::Command) -> clap::Command {
+/// Replaces clap's flat list of commands. A group lists only the commands that this program can run.
+pub(super) fn with_groups(command: clap::Command, abilities: &Abilities) -> clap::Command {
     let (header, literal) = (*command.get_styles().get_header(), *command.get_styles().get_literal());
     let mut page = "{about-with-newline}\n{usage-heading} {usage}\n".to_owned();
     for &(task, commands) in GROUPS {
         page += &format!("\n{header}{task}:{header:#}\n");
         for &(name, summary) in commands {
-            if name == "help" || command.find_subcommand(name).is_some() {
+            if name == "help" || command.find_subcommand(name).is_some_and(|command| !command.is_hide_set()) {
+                let summary = abilities.fit(summary).unwrap_or_default();
                 page += &format!("  {literal}{name:11}{literal:#}  {summary}\n");
             }
         }
     }
-    page += &format!("\n{header}Examples:{header:#}\n{EXAMPLES}\n\n{header}Options:{header:#}\n");
+    page += &format!("\n{header}Examples:{header:#}\n");
+    for &(words, effect) in EXAMPLES {
+        page.extend(abilities.fit(words).map(|words| format!("  {} {words}\n      {effect}\n", program_name())));
+    }
+    page += &format!("\n{header}Options:{header:#}\n");
     command.help_template(page + "{options}{after-help}").after_help(exit::table())
 }
 

@@ -28,14 +28,14 @@ use seedstorm_base::suggest::unknown_name;
 use seedstorm_campaign::campaign::{self, CampaignOptions, Job, RecheckSample, StopReason, Tally};
 use seedstorm_campaign::runner::Runner;
 
-/// Measure how quickly each scenario detects each injectable bug (a kill matrix)
+/// {bugs} Measure how quickly each scenario detects each injectable bug (a kill matrix)
 ///
 /// This is mutation testing for properties and scenarios. seedstorm injects each bug of a protocol (see `list bugs`)
 /// under each scenario, one bug at a time, and runs the correct code with the same seeds. Exits with 5 if no scenario
 /// detects some bug, and with 1 if the correct code violates a property.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Scenario files, directories that contain them, or built-in scenarios such as raft
+    /// Scenario files, {scenarios:built-in scenarios such as {protocol}, }or directories with scenario files
     #[arg(value_name = "SCENARIO", required_unless_present = "matrix")]
     paths: Vec<PathBuf>,
     /// Number of seeds per bug and scenario
@@ -53,7 +53,7 @@ pub(crate) struct Args {
     /// Write the matrix as JSON to this file
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
-    /// Write a chart of the matrix, with one panel per protocol, to this .svg or .png file
+    /// {charts} Write a chart of the matrix, with one panel per protocol, to this .svg or .png file
     #[arg(long, value_name = "FILE")]
     chart: Option<PathBuf>,
     /// Print a matrix that was saved with --out, and run nothing

@@ -9,6 +9,7 @@ use clap_complete::Shell;
 use crate::sweep::sample::measures;
 use crate::terminal::console::Console;
 use crate::terminal::exit::Exit;
+use crate::terminal::shell::program_name;
 use seedstorm_base::rng::Seed;
 use seedstorm_base::time::Time;
 use seedstorm_campaign::runner::{RunOptions, Runner, prepare};
@@ -18,7 +19,7 @@ use seedstorm_kernel::scenario::Document;
 
 /// Print a shell completion script
 ///
-/// For bash: seedstorm completions bash > ~/.local/share/bash-completion/completions/seedstorm
+/// For bash: {program} completions bash > ~/.local/share/bash-completion/completions/{program}
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
     /// Shell to print the script for
@@ -27,14 +28,7 @@ pub(crate) struct Args {
 
 pub(crate) fn execute(args: &Args, command: clap::Command, runners: &[&dyn Runner], console: &mut Console) -> Exit {
     let mut script = Vec::new();
-    let path = std::env::args_os().next().unwrap_or_default();
-    let name = Path::new(&path).file_stem().map(|name| name.to_string_lossy().into_owned());
-    clap_complete::generate(
-        args.shell,
-        &mut with_names(command, runners),
-        name.unwrap_or_else(|| "seedstorm".to_owned()),
-        &mut script,
-    );
+    clap_complete::generate(args.shell, &mut with_names(command, runners), program_name(), &mut script);
     console.write_stdout(&String::from_utf8_lossy(&script));
     Exit::Holds
 }

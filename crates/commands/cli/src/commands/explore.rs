@@ -32,7 +32,8 @@ use seedstorm_explore::{self as explore, Options, Search};
 /// visited.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Scenario file, a protocol with a built-in model such as raft (see `list scenarios`), or "-" for standard input
+    /// Scenario file, {built-in:a protocol with a built-in model such as raft (see `list scenarios`), }or "-" for
+    /// standard input
     #[arg(value_name = "SCENARIO")]
     scenario: PathBuf,
     /// Inject this bug, as the scenario field "bug" does (see `list bugs`)

@@ -43,12 +43,12 @@ use seedstorm_kernel::scenario::{Document, ScenarioError};
 /// The result of a seed does not depend on the number of cores. A scenario with an "explore" field is model checked
 /// instead of being run with seeds; with --shard, the first shard does this.
 ///
-/// The name of a built-in protocol stands for its default scenario. `raft` also runs raft/old-terms, unless --set is
-/// given; `raft/default` runs alone.
+/// {scenarios:The name of a protocol stands for its default scenario.}{built-in: `raft` also runs raft/old-terms,
+/// unless --set is given; `raft/default` runs alone.}
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Scenario files, Compose files, directories, or built-in scenarios such as raft and scenarios/raft (see `list
-    /// scenarios`)
+    /// Scenario files, {programs:Compose files, }{scenarios:built-in scenarios such as {protocol} and
+    /// scenarios/{protocol} (see `list scenarios`), }or directories
     #[arg(value_name = "SCENARIO", required_unless_present = "corpus")]
     paths: Vec<PathBuf>,
     #[command(flatten)]
@@ -61,8 +61,9 @@ pub(crate) struct Args {
     save_frequencies: bool,
     /// Inject this bug, and run only scenarios whose protocol has it
     ///
-    /// The name of a built-in protocol then stands for a scenario that can reach the bug, and the gate is vacuous if it
-    /// does not find the bug. For bugs that raft/default rarely finds, raft/old-terms follows if it has found nothing.
+    /// {built-in:The name of a built-in protocol then stands for a scenario that can reach the bug, and the gate is
+    /// vacuous if it does not find the bug. For bugs that raft/default rarely finds, raft/old-terms follows if it has
+    /// found nothing.}
     #[arg(long, value_name = "NAME")]
     bug: Option<String>,
 }

@@ -13,7 +13,7 @@ use seedstorm_campaign::shipped;
 /// The most sections that a search lists.
 const MAX_RESULTS: usize = 10;
 
-/// Read or search the guide; without arguments, print its table of contents
+/// {guide} Read or search the guide; without arguments, print its table of contents
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
     /// Page, such as tutorials/first-bug or just first-bug, or one of its sections, such as compose#volumes

@@ -1,5 +1,6 @@
 //! `list`: lists questions, sweeps, scenarios, protocols, properties, bugs and faults.
 
+use seedstorm_campaign::shipped;
 use clap::ValueEnum;
 
 use crate::report::listing::{self, Listing, ListingPart};
@@ -13,7 +14,7 @@ use seedstorm_base::suggest::unknown_name;
 use seedstorm_campaign::runner::{MISSING_PROTOCOLS, Runner};
 use seedstorm_campaign::shipped::{has_questions, protocol_name};
 
-/// List built-in questions, sweeps, scenarios, protocols, properties, bugs and faults
+/// List {built-in:built-in questions, sweeps, }scenarios, protocols, properties, bugs and faults
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
     /// What to list in detail [default: the protocols, on one screen]
@@ -29,8 +30,10 @@ pub(crate) struct Args {
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum What {
     /// Textbook questions, each with the command that answers it, and the answer
+    #[value(hide = !shipped::has_questions())]
     Questions,
     /// Prepared sweeps, each with the question that it answers
+    #[value(hide = !shipped::has_questions())]
     Sweeps,
     /// Built-in scenarios, grouped by protocol
     Scenarios,

@@ -23,14 +23,14 @@ use seedstorm_campaign::slot::Slot;
 use seedstorm_kernel::scenario::Document;
 use seedstorm_kernel::scenario::ScenarioError;
 
-/// Combine the results of all shards of `test`, a gate or a sweep
+/// Combine the results of all shards of {programs:`test`, }a gate or a sweep
 ///
 /// For a gate, only the combined results can show that a pass is vacuous. The scenario files must still be at the same
 /// paths. For a sweep, pass the cells.json of each shard, and name a directory for the combined results with --out.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Files that the shards of `test` or a gate wrote with --results, the cells.json of each shard of a sweep, or
-    /// directories that contain these files
+    /// Files that the shards of {programs:`test` or }a gate wrote with --results, the cells.json of each shard of a
+    /// sweep, or directories that contain these files
     #[arg(value_name = "RESULTS", required = true)]
     files: Vec<PathBuf>,
     /// Directory for the combined results of a sweep

@@ -10,10 +10,10 @@ use seedstorm_campaign::shipped;
 /// Print a small scenario file to start from
 ///
 /// Settings that have a default are omitted; `list protocols` and `list faults` show what you can add. Save the
-/// scenario with `seedstorm new raft > mine.json`.
+/// scenario with `{program} new {protocol} > mine.json`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Protocol, or a built-in scenario or client to copy, such as raft/flapping
+    /// Protocol{built-in:, or a built-in scenario or client to copy, such as raft/flapping}
     #[arg(value_name = "NAME")]
     protocol: String,
 }

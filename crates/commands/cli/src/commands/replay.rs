@@ -39,14 +39,15 @@ use seedstorm_model::process::anchor::Anchor;
 /// Replay a reproducer and verify that the run is identical, or replay one seed of a scenario
 ///
 /// Exits like the original run: with 1 if a safety property is violated, with 3 if a liveness property is violated, and
-/// with 0 if all properties hold. Exits with 4 if the run differs from the recorded run. If unmodified binaries run
-/// differently because they or the host have changed, seedstorm reports the change, and exits with 4 only if it cannot
-/// reproduce the verdict.
+/// with 0 if all properties hold. Exits with 4 if the run differs from the recorded run.{programs: If unmodified
+/// binaries run differently because they or the host have changed, seedstorm reports the change, and exits with 4 only
+/// if it cannot reproduce the verdict.}
 ///
-/// With a scenario and --seed, as in `replay raft --seed 95`, it does the same as `run`.
+/// With a scenario and --seed, {scenarios:as in `replay {protocol} --seed 95`, }it does the same as `run`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Reproducer file written by a failing run. With --seed: a scenario file, or a built-in scenario such as raft
+    /// Reproducer file written by a failing run. With --seed: a scenario file{scenarios:, or a built-in scenario such
+    /// as {protocol}}
     #[arg(value_name = "REPRODUCER")]
     pub file: PathBuf,
     /// Replay this seed of a scenario

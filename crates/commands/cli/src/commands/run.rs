@@ -13,13 +13,14 @@ use seedstorm_campaign::runner::Runner;
 
 /// Run one seed of a scenario and report the result
 ///
-/// The name of a protocol, such as raft, stands for its bug hunt, in which each seed draws faults and settings. `list
-/// questions` has scenarios for particular questions.
+/// {scenarios:The name of a protocol, such as {protocol}, stands for its bug hunt, in which each seed draws faults and
+/// settings.}{built-in: `list questions` has scenarios for particular questions.}
 ///
 /// If a property is violated, seedstorm writes a reproducer file, which `replay` can run again.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Scenario or Compose file, a built-in scenario such as raft (see `list scenarios`), or "-" for standard input
+    /// Scenario{programs: or Compose} file, {scenarios:a built-in scenario such as {protocol} (see `list scenarios`),
+    /// }or "-" for standard input
     #[arg(value_name = "SCENARIO")]
     scenario: PathBuf,
     #[command(flatten)]

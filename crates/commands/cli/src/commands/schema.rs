@@ -7,7 +7,7 @@ use crate::terminal::error::CliError;
 use crate::terminal::exit::Exit;
 use seedstorm_campaign::runner::Runner;
 
-/// Print the JSON schema of scenario files or of sweep files
+/// {schema} Print the JSON schema of scenario files or of sweep files
 ///
 /// Editors use the schema to complete and validate fields. Save it to a file, and put the path of that file in the
 /// "$schema" field of a scenario.

@@ -41,13 +41,14 @@ use seedstorm_kernel::sim::{Failure, FailureKind};
 
 /// Minimize a failure: find the smallest scenario that still reproduces it
 ///
-/// seedstorm removes faults, tests, clients, operations and nodes, and shortens the run, as long as the same property
-/// is violated in the same way. The result is a scenario with an explicit timeline of faults, which you can
+/// seedstorm removes faults,{programs: tests,} clients, operations and nodes, and shortens the run, as long as the same
+/// property is violated in the same way. The result is a scenario with an explicit timeline of faults, which you can
 /// read, edit and keep as a regression test. Exits with 0 if every remaining part was shown to be necessary, with 6 if
 /// there was no time to show that, and with 4 if the reproducer no longer fails as recorded.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Reproducer file written by a failing run. With --seed: a scenario file, or a built-in scenario such as raft
+    /// Reproducer file written by a failing run. With --seed: a scenario file{scenarios:, or a built-in scenario such
+    /// as {protocol}}
     #[arg(value_name = "REPRODUCER")]
     pub file: PathBuf,
     /// Run this seed of a scenario, write its reproducer to the directory "failures", and shrink that
@@ -74,7 +75,7 @@ pub(crate) struct Args {
     /// Do not write an HTML report next to the shrunk scenario
     #[arg(long, conflicts_with = "chances")]
     no_report: bool,
-    /// For programs and services, also print all details of the failure and each part that is required
+    /// {services} For programs and services, also print all details of the failure and each part that is required
     #[arg(long, short)]
     verbose: bool,
     /// Overwrite an existing file

@@ -14,7 +14,7 @@ use seedstorm_campaign::shipped;
 const DIRECTORIES: [(&str, [&str; 2]); 2] =
     [(".agents/skills", [".agents", "AGENTS.md"]), (".claude/skills", [".claude", "CLAUDE.md"])];
 
-/// Print or install a skill (SKILL.md) that teaches coding agents to find and fix bugs with seedstorm
+/// {skill} Print or install a skill (SKILL.md) that teaches coding agents to find and fix bugs with seedstorm
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
     /// Write the skill to DIR/seedstorm/SKILL.md instead of printing it

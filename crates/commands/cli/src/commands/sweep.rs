@@ -40,35 +40,36 @@ use seedstorm_campaign::slot::Slot;
 
 /// Run a parameter sweep: measure a grid of settings with many seeds, and plot the results
 ///
-/// The name of a protocol, such as raft, stands for a calm cluster under load. Several names, as in `sweep raft paxos
-/// 2pc`, compare these protocols. Without --vary, the sweep varies crashes, partitions, message loss and delays in
-/// turn.
+/// {scenarios:The name of a protocol, such as {protocol}, stands for a calm cluster under load. }{built-in:Several
+/// names, as in `sweep raft paxos 2pc`, compare these protocols. }Without --vary, the sweep varies crashes, partitions,
+/// message loss and delays in turn.
 ///
 /// Each combination of settings is a cell of the grid. seedstorm writes cells.json, cells.csv, the charts as SVG and
 /// PNG, and an HTML report, index.html. To resume a sweep that was interrupted or killed, run the same command again.
 ///
-/// For an application, the load is its test service or the command after `--`, and the metrics come from its traffic.
-/// Without --vary, the sweep varies the latency and the length of an outage of each dependency.
+/// {programs:For an application, the load is its test service or the command after `--`, and the metrics come from its
+/// traffic. Without --vary, the sweep varies the latency and the length of an outage of each dependency.}
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Protocol such as raft, scenario, Compose file or sweep file, or a built-in one such as sweeps/protocols (see
-    /// `list sweeps`) [default: the application in the working directory, as for `test`]
+    /// Scenario{programs:, Compose} or sweep file{scenarios:, or a protocol such as {protocol}}{built-in:, or a
+    /// built-in sweep such as sweeps/protocols (see `list sweeps`)}{programs: [default: the application in the working
+    /// directory, as for `test`]}
     #[arg(value_name = "FILE")]
     pub file: Option<PathBuf>,
     /// Further protocols to compare with the first one
     #[arg(value_name = "PROTOCOL")]
     others: Vec<PathBuf>,
     /// What to vary, and its values; can be repeated. The faults are crashes=0..30 and partitions=0..30 (per minute),
-    /// loss=0%..30% and delay=0ms,20ms,200ms. The times are interval=50ms..500ms (between heartbeats),
-    /// timeout=100ms..1s and repair=1s,5s (after a crash). Other settings are written as nodes=3,5,7,
-    /// protocol=raft,2pc, disk.sync=1ms..5ms/1ms or run_for=1s..64s*2. An application also has its variables, such as
-    /// RETRIES=0..3, and conditions of a service or a link, such as db.latency=0ms,50ms or api:db.loss=0%,5%: latency,
-    /// loss, outage, kill_every and errors
+    /// loss=0%..30% and delay=0ms,20ms,200ms. {built-in:The times are interval=50ms..500ms (between heartbeats),
+    /// timeout=100ms..1s and}{own:The time is} repair=1s,5s (after a crash). Other settings are written as
+    /// nodes=3,5,7,{built-in: protocol=raft,2pc,} disk.sync=1ms..5ms/1ms or run_for=1s..64s*2{programs:. An application
+    /// also has its variables, such as RETRIES=0..3, and conditions of a service or a link, such as db.latency=0ms,50ms
+    /// or api:db.loss=0%,5%: latency, loss, outage, kill_every and errors}
     #[arg(long, value_name = "NAME=VALUES", value_parser = Axis::parse)]
     vary: Vec<Axis>,
     #[command(flatten)]
     pub settings: SetArgs,
-    /// Number of seeds per cell [default: the number in the sweep file, or 200, or 10 for an application]
+    /// Number of seeds per cell [default: the number in the sweep file, or 200{programs:, or 10 for an application}]
     #[arg(long, value_name = "N")]
     pub seeds: Option<u64>,
     /// First seed, or the hash of a commit
@@ -78,8 +79,8 @@ pub struct Args {
     /// latency.p99=5% or failover_time.p50=10ms; checked after 50, 100, 200, 400, … seeds
     #[arg(long, value_name = "METRIC=WIDTH")]
     precision: Option<PrecisionTarget>,
-    /// Draw these metrics, such as availability,latency.p99, and measure no others; can be repeated (see `guide
-    /// measures`)
+    /// Draw these metrics, such as availability,latency.p99, and measure no others; can be repeated{guide: (see `guide
+    /// measures`)}
     #[arg(long = "metric", visible_alias = "metrics", value_name = "NAMES", value_delimiter = ',')]
     metrics: Vec<String>,
     /// Inject this bug
@@ -88,7 +89,7 @@ pub struct Args {
     #[command(flatten)]
     application: Added<dyn ApplicationOptions>,
     /// Directory for the results [default: reports/NAME, where NAME is the name of the input file, or "sweep"; with
-    /// faults or times such as crashes, the varied names follow, as in reports/raft-crashes]
+    /// faults or times such as crashes, the varied names follow, as in reports/{protocol}-crashes]
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
     /// Open the HTML report in the browser

@@ -20,14 +20,14 @@ pub struct CiOutput {
     /// Write the results to this JSON file, which `merge` can read
     #[arg(long, value_name = "FILE")]
     pub results: Option<PathBuf>,
-    /// Write a JUnit XML report to this file
+    /// {junit} Write a JUnit XML report to this file
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
     /// Write an HTML report to this file. It links to each finding, and has tables of properties, assertions, faults
     /// and operations
     #[arg(long, value_name = "FILE.html")]
     pub(crate) report: Option<PathBuf>,
-    /// After a failure of programs or services, also print all its details and the tables of faults and checks
+    /// After a failure, also print all its details and the tables of faults and checks
     #[arg(long, short)]
     pub verbose: bool,
     /// Overwrite existing files

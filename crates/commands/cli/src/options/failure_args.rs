@@ -19,8 +19,8 @@ pub struct FailureArgs {
     /// Do not write an HTML report for each finding, and do not compare it with a passing run
     #[arg(long)]
     no_reports: bool,
-    /// Time limit for shrinking all findings of a scenario, such as 30s [default: 2min for unmodified binaries;
-    /// otherwise shrinking is limited by a number of events]
+    /// Time limit for shrinking all findings of a scenario, such as 30s{programs: [default: 2min for unmodified
+    /// binaries; otherwise shrinking is limited by a number of events]}
     #[arg(long, value_name = "TIME", value_parser = wall_time, conflicts_with = "no_shrink")]
     shrink_time: Option<Duration>,
 }

@@ -5,8 +5,8 @@ use seedstorm_kernel::scenario::{Document, ScenarioError};
 
 #[derive(Debug, clap::Args)]
 pub struct FaultLevelArgs {
-    /// Replace the faults of a Compose file, or of another scenario of unmodified binaries, with this preset, which is
-    /// scaled to the length of the run
+    /// {programs} Replace the faults of a Compose file, or of another scenario of unmodified binaries, with this
+    /// preset, which is scaled to the length of the run
     #[arg(long = "faults", value_name = "LEVEL", value_parser = ["none", "timing", "mild", "default", "harsh", "severe", "cluster"])]
     pub level: Option<String>,
 }

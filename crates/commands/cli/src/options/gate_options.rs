@@ -24,8 +24,8 @@ pub(crate) const DEFAULT_SEEDS: u64 = 1_000;
 
 #[derive(Debug, clap::Args)]
 pub struct GateOptions {
-    /// Number of seeds per scenario [default: 1000, or as many as --for allows; a Compose file runs for 5min,
-    /// and a cluster for 2min]
+    /// Number of seeds per scenario [default: 1000, or as many as --for allows{programs:; a Compose file runs for 5min,
+    /// and a cluster for 2min}]
     #[arg(long, value_name = "N")]
     pub seeds: Option<u64>,
     /// First seed, or the hash of a commit, so that each commit gets other seeds
@@ -34,8 +34,8 @@ pub struct GateOptions {
     /// Stop after this much real time, such as 5min, and report how many seeds were run. At least one run finishes
     #[arg(long = "for", value_name = "TIME", value_parser = wall_time, conflicts_with = "shard")]
     pub time: Option<Duration>,
-    /// Turn off the guided search. By default, a gate of unmodified binaries or tokio services that has only a time
-    /// limit spends half of the time on branches of earlier runs. That of a cluster never does
+    /// {services} Turn off the guided search. By default, a gate of unmodified binaries or tokio services that has only
+    /// a time limit spends half of the time on branches of earlier runs{programs:. That of a cluster never does}
     #[arg(long)]
     no_guided_search: bool,
     /// Stop a scenario at its first failing seed
@@ -53,8 +53,8 @@ pub struct GateOptions {
     /// `auto/4` reads only the shard number from them.
     #[arg(long, value_name = "I/N", value_parser = shard::parse)]
     pub shard: Option<Shard>,
-    /// Check determinism by repeating one in N runs in another process; 0 turns the check off. Except with unmodified
-    /// binaries, runs are also repeated in this process
+    /// Check determinism by repeating one in N runs in another process; 0 turns the check off. Runs are also repeated
+    /// in this process{programs:, except with unmodified binaries}
     #[arg(long, value_name = "N", default_value_t = RECHECK_EVERY)]
     recheck_every: u64,
     #[command(flatten)]

@@ -14,11 +14,11 @@ use seedstorm_model::fault::FaultPlan;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct NearbyArgs {
-    /// Maximum number of nearby runs. If the violation is gone after the programs or the host have changed, seedstorm
-    /// looks for it in nearby runs, which have the same faults
+    /// {programs} Maximum number of nearby runs. If the violation is gone after the programs or the host have changed,
+    /// seedstorm looks for it in nearby runs, which have the same faults
     #[arg(long, value_name = "RUNS", default_value = "50")]
     nearby: u64,
-    /// Start no more nearby runs after this much real time
+    /// {programs} Start no more nearby runs after this much real time
     #[arg(long, value_name = "TIME", value_parser = wall_time, default_value = "2min")]
     nearby_time: Duration,
 }

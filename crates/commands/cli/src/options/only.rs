@@ -4,7 +4,7 @@ use crate::terminal::shell::quote;
 
 #[derive(Debug, clap::Args)]
 pub struct OnlyArgs {
-    /// Run only these services of a Compose file, such as db,cache, and the services that they depend on
+    /// {programs} Run only these services of a Compose file, such as db,cache, and the services that they depend on
     #[arg(long = "only", value_name = "SERVICES", value_delimiter = ',')]
     pub services: Vec<String>,
 }

@@ -49,7 +49,8 @@ pub struct RunOutput {
     /// Add a chart of the chance of failure over time to the HTML report, estimated from this many extra runs
     #[arg(long, value_name = "RUNS", num_args = 0..=1, require_equals = true, default_missing_value = "64", value_parser = clap::value_parser!(u64).range(3..=100_000))]
     chances: Option<u64>,
-    /// For unmodified binaries and tokio services, show TCP segments, timers and node states instead of requests
+    /// {services} For unmodified binaries and tokio services, show TCP segments, timers and node states instead of
+    /// requests
     #[arg(long)]
     segments: bool,
     /// Show all settings and metrics, and more than one screen of the events that led to a violation
@@ -67,13 +68,14 @@ pub struct RunOutput {
     /// Write the history of client operations to this .edn or .jsonl file, for `history` and Jepsen's tools
     #[arg(long, value_name = "FILE")]
     history: Option<PathBuf>,
-    /// Write all network packets of unmodified binaries and tokio services to this file, for Wireshark
+    /// {services} Write all network packets of unmodified binaries and tokio services to this file, for Wireshark
     #[arg(long, value_name = "FILE.pcap")]
     pcap: Option<PathBuf>,
-    /// Write a core dump of the last process that crashes with a signal to this file
+    /// {programs} Write a core dump of the last process that crashes with a signal to this file
     #[arg(long, value_name = "FILE")]
     core: Option<PathBuf>,
-    /// Print the logs of unmodified binaries to standard error, with the virtual time and the node on each line
+    /// {programs} Print the logs of unmodified binaries to standard error, with the virtual time and the node on each
+    /// line
     #[arg(long)]
     pub(crate) logs: bool,
     /// Overwrite existing files

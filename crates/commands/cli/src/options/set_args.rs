@@ -16,9 +16,9 @@ use seedstorm_model::fault::FaultKind;
 
 #[derive(Debug, Default, clap::Args)]
 pub struct SetArgs {
-    /// Change a setting, such as nodes=3 or params.pre_vote=false, one of the times interval=50ms (between heartbeats),
-    /// timeout=300ms and repair=2s (after a crash), or one of the faults crashes=10 and partitions=10 (per minute),
-    /// loss=5% and delay=20ms; 0 turns a fault off; can be repeated
+    /// Change a setting, such as nodes=3 or {built-in:params.pre_vote=false, one of the times interval=50ms (between
+    /// heartbeats), timeout=300ms and}{own:params.NAME=VALUE, the time} repair=2s (after a crash), or one of the faults
+    /// crashes=10 and partitions=10 (per minute), loss=5% and delay=20ms; 0 turns a fault off; can be repeated
     #[arg(long, value_name = "NAME=VALUE", value_parser = Assignment::parse)]
     pub(crate) set: Vec<Assignment>,
 }

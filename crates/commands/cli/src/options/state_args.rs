@@ -12,7 +12,8 @@ pub struct StateArgs {
     /// Stop at this virtual time, such as 4.31s
     #[arg(long, value_name = "TIME", conflicts_with_all = ["at", "action"])]
     pub(crate) until: Option<Time>,
-    /// Print the state of this node, such as n3 or db, at the time of --until or at the end of the run; can be repeated
+    /// Print the state of this node, such as n3{services: or db}, at the time of --until or at the end of the run; can
+    /// be repeated
     #[arg(long = "node", value_name = "NODE", conflicts_with = "action")]
     nodes: Vec<String>,
 }

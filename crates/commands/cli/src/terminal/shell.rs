@@ -1,5 +1,7 @@
 //! Commands in the form in which they are typed into a shell.
 
+use std::path::PathBuf;
+
 use super::test_process;
 
 /// The command with these arguments, as the user can copy it: with the program's name as it was called, or with the
@@ -22,6 +24,12 @@ pub fn quote(word: &str) -> String {
         return word.to_owned();
     }
     format!("'{}'", word.replace('\'', r"'\''"))
+}
+
+/// The name of this program, without its directory.
+pub(crate) fn program_name() -> String {
+    let path = PathBuf::from(std::env::args_os().next().unwrap_or_default());
+    path.file_stem().map_or_else(|| "seedstorm".to_owned(), |name| name.to_string_lossy().into_owned())
 }
 
 #[cfg(test)]

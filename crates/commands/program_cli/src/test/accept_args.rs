@@ -13,11 +13,12 @@ use seedstorm_cli::terminal::error::CliError;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct AcceptArgs {
-    /// Write all findings of `test` to the file of known findings, so that only new ones fail from now on. Fixed ones
-    /// are removed from it
+    /// {programs} Write all findings of `test` to the file of known findings, so that only new ones fail from now on.
+    /// Fixed ones are removed from it
     #[arg(long)]
     pub(crate) accept_all: bool,
-    /// File of known findings [default: .seedstorm-accept beside the Compose file, or in the working directory]
+    /// {programs} File of known findings [default: .seedstorm-accept beside the Compose file, or in the working
+    /// directory]
     #[arg(long, value_name = "FILE")]
     accept_file: Option<PathBuf>,
 }

@@ -22,9 +22,9 @@ impl Args {
         self.check_protocols()?;
         let file = self.first_file();
         if file.is_none() && self.names_no_application() {
-            return Err(CliError::input(
-                "there is nothing to sweep; give a FILE, a protocol that `list` shows, or a command after `--`",
-            ));
+            let or_command = if self.application.0.is_some() { ", or a command after `--`" } else { "" };
+            let remedy = format!("give a FILE or a protocol that `list` shows{or_command}");
+            return Err(CliError::input(format!("there is nothing to sweep; {remedy}")));
         }
         let mut design = match &self.application.0 {
             Some(application) => application.design(self, runners, console)?,

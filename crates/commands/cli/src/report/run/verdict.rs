@@ -1,5 +1,6 @@
 //! The verdict of a run: a value, a headline, and the evidence of a violation.
 
+use seedstorm_campaign::campaign::RunWarning;
 use seedstorm_model::failure::{FAILED_TEST, FailureCause};
 use serde::Serialize;
 

@@ -4,6 +4,8 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::iter;
 
+use seedstorm_model::orchestrator::REPORTED;
+
 use super::longest_axis;
 use crate::report::chart::Body;
 use crate::report::sweep::application::APPLICATION_REPORTS;
@@ -18,9 +20,8 @@ use crate::sweep::chart_spec::{ChartSpec, Kind, Side};
 use crate::sweep::design::{Design, is_part_of, is_violation};
 use crate::sweep::prepared::related_to;
 use crate::sweep::results::Results;
-use crate::sweep::sample::{AVAILABILITY, UPTIME};
-use crate::sweep::sample::{VIOLATIONS, metric_of};
-use seedstorm_model::orchestrator::REPORTED;
+use crate::sweep::sample::{AVAILABILITY, UPTIME, VIOLATIONS, metric_of};
+
 
 /// Maximum number of lines in a chart. More cannot be told apart, and are drawn as a heat map.
 const SERIES_MAX: usize = 8;
@@ -75,7 +76,9 @@ const USUAL_LATENCY: &str = "latency.p50";
 
 const MESSAGES: &str = "messages_per_operation";
 
-const UPTIME: &str = "served_time_share";
+/// Uptime is misleading if it exceeds the availability by more than this. Two-phase commit stays up under message loss,
+/// because no node fails, although it aborts most transactions.
+const UPTIME_EXCESS_MAX: f64 = 0.1;
 
 /// The other price that clients pay. It is drawn beside the losses.
 const DOWNTIME: &str = "downtime_per_year";
