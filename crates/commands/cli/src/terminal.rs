@@ -11,7 +11,7 @@ pub mod pending_files;
 pub mod progress;
 pub mod shell;
 pub mod spinner;
-pub(crate) mod stop_timer;
+pub mod stop_timer;
 pub(crate) mod sweep_progress;
 pub mod test_process;
 pub mod ticker;

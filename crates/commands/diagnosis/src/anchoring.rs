@@ -10,13 +10,10 @@ use seedstorm_base::time::Span;
 use seedstorm_model::fault::trigger::Trigger;
 use seedstorm_model::fault::{AfterFact, Fault, FaultEntry, Target};
 
-pub(crate) use choices::{Freedom, Recording};
+pub(crate) use choices::{Freedom, Recording, Versions};
 
 /// How many timelines are tried at most.
 const MOST_TRIES: usize = 8;
-
-/// The versions of one fault, the most stable first and the present one last. A version may have several entries.
-pub(crate) type Versions = Vec<Vec<FaultEntry>>;
 
 /// The entry that makes a run record its tests and requests. It never begins.
 pub(crate) fn recording_entry() -> FaultEntry {

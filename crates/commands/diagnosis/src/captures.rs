@@ -5,8 +5,6 @@ use std::io::{self, BufWriter};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
-use tempfile::NamedTempFile;
-
 use seedstorm_account::Pcap;
 use seedstorm_base::atomic_file::{parent_directory, temporary_file_in};
 use seedstorm_campaign::runner::inspection::{Capture, Inspection};
@@ -16,6 +14,7 @@ use seedstorm_cli::terminal::error::CliError;
 use seedstorm_cli::terminal::pending_files;
 use seedstorm_cli::terminal::shell::quote;
 use seedstorm_model::process::capture::{FatalSignal, NodeEvent};
+use tempfile::NamedTempFile;
 
 #[derive(Default)]
 struct Captured {

@@ -9,18 +9,13 @@ use std::path::PathBuf;
 use std::sync::atomic::Ordering;
 use std::sync::{Mutex, PoisonError};
 
-use seedstorm_campaign::campaign::answer::failure_title;
-use seedstorm_cli::options::added::Command;
-use serde::Serialize;
-
-use crate::crashes::report as crashes;
-use points::{CrashOptions, CrashPoint, points_of};
-use report::{CrashFinding, CrashResults, TriedPoint};
 use seedstorm_base::rng::Seed;
 use seedstorm_base::time::Span;
+use seedstorm_campaign::campaign::answer::failure_title;
 use seedstorm_campaign::campaign::{Job, ProgressListener};
 use seedstorm_campaign::parallel::parallel;
 use seedstorm_campaign::runner::{RunOptions, Runner};
+use seedstorm_cli::options::added::Command;
 use seedstorm_cli::options::bug_hunts::check_bug;
 use seedstorm_cli::options::failure_args::FailureArgs;
 use seedstorm_cli::options::only::OnlyArgs;
@@ -40,6 +35,11 @@ use seedstorm_kernel::sim::{FailureIdentity, Outcome};
 use seedstorm_model::fault::FaultPlan;
 use seedstorm_model::fault::spec::Faults;
 use seedstorm_model::process::anchor::Route;
+use serde::Serialize;
+
+use crate::crashes::report as crashes;
+use points::{CrashOptions, CrashPoint, points_of};
+use report::{CrashFinding, CrashResults, TriedPoint};
 
 /// {services} Test crash consistency: cut the power at every distinct point where a program changes a file
 ///

@@ -17,15 +17,15 @@ use std::time::{Duration, Instant};
 use seedstorm_account::difference::{Cause, Difference, Story, StoryLine};
 use seedstorm_account::{Account, Comparison, Entry};
 use seedstorm_base::rng::Ratio;
+use seedstorm_campaign::campaign::answer::SourceExcerpt;
+use seedstorm_campaign::chances::FailedRun;
 use seedstorm_cli::pipeline::inspector::{DiagnosisRequest, Known};
-use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_model::property::Violation;
 
 use confirmation::{Check, Verdict};
-pub(crate) use reruns::SharedRuns;
 use reruns::{Reruns, record};
-use seedstorm_campaign::campaign::answer::SourceExcerpt;
-use seedstorm_campaign::chances::FailedRun;
+
+pub(crate) use reruns::{DiagnosisError, SharedRuns};
 
 /// How many other seeds are tried if a run fails without faults.
 const OTHER_SEEDS: u64 = 2;
@@ -33,17 +33,6 @@ const OTHER_SEEDS: u64 = 2;
 /// this multiple of the time of the recorded run.
 const PATIENCE: Duration = Duration::from_secs(60);
 const PATIENCE_FACTOR: u32 = 20;
-
-/// Why a run could not be recorded.
-#[derive(Debug)]
-pub(crate) enum DiagnosisError {
-    /// A setting is invalid.
-    Scenario(ScenarioError),
-    /// The stop flag was set.
-    Interrupted,
-    /// The run had another digest when it was repeated.
-    Nondeterministic,
-}
 
 /// A run without faults that does not have the failure. Other tests may fail in it.
 #[derive(Clone, Debug)]

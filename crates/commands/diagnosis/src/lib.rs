@@ -20,8 +20,9 @@ use clap::{Args, FromArgMatches};
 use seedstorm_cli::extension::Extension;
 use seedstorm_cli::options::added::{AddedCommand, OptionSet};
 
-pub use ties::Ties;
 use visit::VisitArgs;
+
+pub use ties::Ties;
 
 /// The command `crashes`.
 pub const CRASHES: AddedCommand = AddedCommand::new::<crashes::Args>("crashes");

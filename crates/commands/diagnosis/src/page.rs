@@ -7,11 +7,6 @@ mod both_runs;
 
 use std::collections::BTreeSet;
 
-use seedstorm_cli::report::run::page;
-use serde_json::json;
-
-use super::story;
-use crate::diagnosis::Diagnosis;
 use seedstorm_account::difference::{Difference, StoryLine};
 use seedstorm_base::ids::NodeId;
 use seedstorm_campaign::campaign::answer::Answer;
@@ -19,8 +14,12 @@ use seedstorm_campaign::chances::Chance;
 use seedstorm_cli::report::html::{Escaped, THEME, filled};
 use seedstorm_cli::report::restarts;
 use seedstorm_cli::report::run::answer_page::{self, row};
-use seedstorm_cli::report::run::page::{MAX_PAGE_BYTES, Page};
+use seedstorm_cli::report::run::page::{self, MAX_PAGE_BYTES, Page};
 use seedstorm_cli::report::run::{chance_chart, race_page, verdict};
+use serde_json::json;
+
+use super::story;
+use crate::diagnosis::Diagnosis;
 
 /// The parts of the script, in order.
 const SCRIPT: [&str; 5] = [

@@ -2,10 +2,8 @@
 
 use seedstorm_application::spec::PROTOCOL;
 use seedstorm_application::stored;
-use seedstorm_kernel::scenario::Scenario;
-use seedstorm_kernel::scenario::ScenarioError;
-use seedstorm_kernel::sim::Failure;
-use seedstorm_kernel::sim::Outcome;
+use seedstorm_kernel::scenario::{Scenario, ScenarioError};
+use seedstorm_kernel::sim::{Failure, Outcome};
 use seedstorm_model::failure::FailureCause;
 use seedstorm_model::orchestrator::AssertionKind;
 use seedstorm_suite::selection::{contains, go_test};

@@ -2,7 +2,6 @@
 
 mod last_output;
 
-use crate::diagnosis::Diagnosis;
 use seedstorm_account::difference::{Cause, Difference, FaultStory, Story, StoryLine};
 use seedstorm_account::{Entry, Impact, Kind};
 use seedstorm_base::ids::{NodeId, NodeNames};
@@ -17,6 +16,8 @@ use seedstorm_kernel::sim::Outcome;
 use seedstorm_model::label::Label;
 use seedstorm_model::process::capture::{Survival, UnsyncedChange};
 use seedstorm_oracle::results::Rule;
+
+use crate::diagnosis::Diagnosis;
 
 /// How much an answer has of a story.
 #[derive(Clone, Copy)]

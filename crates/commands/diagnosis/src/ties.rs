@@ -3,9 +3,6 @@
 //! Without one fault, everything after it happens at other times. A fault at a fixed instant then misses its window,
 //! and the removed one seems to be needed. A tied fault moves along with its window.
 
-use crate::anchoring::visits::{is_telling, without_random_names};
-use crate::anchoring::{self, Freedom, Recording};
-use crate::selection::{selected, with_tests};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_campaign::shrink::added_passes::{Pass, Passes};
 use seedstorm_campaign::shrink::limits::are_in_time;
@@ -14,6 +11,10 @@ use seedstorm_campaign::shrink::search::{Search, Trials, with_fresh_seeds, with_
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_model::fault::{AfterFact, FaultEntry};
 use seedstorm_model::process::anchor::{Anchor, Route, Visit};
+
+use crate::anchoring::visits::{is_telling, without_random_names};
+use crate::anchoring::{self, Freedom, Recording};
+use crate::selection::{selected, with_tests};
 
 /// Under how many other draws a fault must work at a fixed instant to lose its anchor.
 const DRAWS: u32 = 6;

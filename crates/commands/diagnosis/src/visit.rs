@@ -1,5 +1,6 @@
 //! The options of `run` and `replay` that go to an instant of the run: a command, an export of files, or gdb.
 
+mod args;
 mod exec;
 mod files;
 #[cfg(target_os = "linux")]
@@ -9,63 +10,18 @@ mod gdb_link;
 mod instant;
 mod raw_terminal;
 
-use std::path::PathBuf;
-
-use clap::ArgGroup;
-use seedstorm_cli::options::added::{ViolationTime, Visit};
-
-use instant::{Instant, Route};
-use seedstorm_base::rng::{Digest, Seed};
-use seedstorm_base::time::Span;
+use seedstorm_base::rng::Digest;
 use seedstorm_campaign::runner::inspection::FileView;
+use seedstorm_cli::options::added::{ViolationTime, Visit};
 use seedstorm_cli::options::run_output::RunOutput;
 use seedstorm_cli::pipeline::run_request::RunRequest;
 use seedstorm_cli::terminal::console::Console;
 use seedstorm_cli::terminal::error::CliError;
 use seedstorm_cli::terminal::exit::Exit;
 
-#[derive(Debug, clap::Args)]
-#[command(next_help_heading = "Inspecting an instant")]
-#[command(group = ArgGroup::new("action").args(["exec", "files", "gdb"]))]
-pub(crate) struct VisitArgs {
-    /// {services} Instant to inspect: a virtual time such as 2.9s, a fault id such as kill-3 (just before the fault
-    /// begins), line:TEXT (as soon as a program has logged TEXT), or violation (just before the violation) [default:
-    /// violation]
-    #[arg(long, value_name = "INSTANT", requires = "action")]
-    at: Option<Instant>,
-    /// {programs} Run the command after -- on this service, and exit with its exit code. Without a command, start an
-    /// interactive shell. Meanwhile the cluster keeps running, without further faults
-    #[arg(long, value_name = "SERVICE")]
-    exec: Option<String>,
-    /// {programs} Stop waiting for the command of --exec after this much virtual time without input
-    #[arg(long, value_name = "TIME", default_value = "30s", requires = "exec")]
-    timeout: Span,
-    /// {services} Export a directory of this service, such as db:/var/lib/data. Without a directory, export every file
-    /// that the service has written
-    #[arg(long, value_name = "SERVICE[:DIR]", requires = "to")]
-    files: Option<String>,
-    /// {services} New or empty directory for the exported files
-    #[arg(long, value_name = "DIR", requires = "files")]
-    to: Option<PathBuf>,
-    /// {services} Export the files as a power failure would leave them. Without a seed, only durable data survives; a
-    /// seed picks unsynced changes that survive too
-    #[arg(long, value_name = "SEED", num_args = 0..=1, require_equals = true, requires = "files")]
-    #[expect(clippy::option_option, reason = "the option may be given without its value")]
-    power_failure: Option<Option<Seed>>,
-    /// {programs} Attach gdb to a process of this service; arguments after -- are passed to gdb
-    #[arg(long, value_name = "SERVICE")]
-    gdb: Option<String>,
-    /// {programs} Process to debug: its id, or a part of its command line [default: the oldest process that is not a
-    /// shell]
-    #[arg(long, value_name = "PROCESS", requires = "gdb")]
-    process: Option<String>,
-    /// {programs} Do not start gdb; wait for a debugger to connect to this loopback port or Unix socket
-    #[arg(long, value_name = "PORT|PATH", requires = "gdb", conflicts_with = "words")]
-    listen: Option<String>,
-    /// {programs} After --: the command for --exec, or the arguments for gdb
-    #[arg(value_name = "ARGS", conflicts_with = "files")]
-    words: Vec<String>,
-}
+use instant::{Instant, Route};
+
+pub(crate) use args::VisitArgs;
 
 impl Visit for VisitArgs {
     fn is_requested(&self) -> bool {

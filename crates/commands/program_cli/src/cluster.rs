@@ -1,5 +1,6 @@
 //! `cluster`: tests a replicated store, from the start lines of its nodes and its requests.
 
+mod args;
 mod host;
 mod nodes;
 mod ports;
@@ -9,86 +10,26 @@ mod scenario;
 pub(crate) mod trial;
 mod yaml;
 
-use std::path::PathBuf;
 use std::time::Instant;
 
-use results::StoreResults;
 use seedstorm_application::spec::PROTOCOL;
 use seedstorm_campaign::runner::Runner;
 use seedstorm_cli::options::added::Command;
-use seedstorm_kernel::runner::runner_named;
-
-use nodes::Cluster;
 use seedstorm_cli::options::ci_output::open_first_report;
 use seedstorm_cli::options::corpus;
-use seedstorm_cli::options::gate_options::GateOptions;
 use seedstorm_cli::pipeline::stages;
 use seedstorm_cli::report::campaign::{ScenarioReport, text};
 use seedstorm_cli::terminal::console::Console;
 use seedstorm_cli::terminal::error::CliError;
 use seedstorm_cli::terminal::exit::Exit;
 use seedstorm_cli::terminal::progress::Progress;
+use seedstorm_kernel::runner::runner_named;
+
+use nodes::Cluster;
+use results::StoreResults;
 use trial::Trials;
 
-/// {programs} Test a replicated store, from the start lines of its nodes
-///
-/// Each line of the Procfile runs unchanged, on a machine with its own disk and its own copy of the directory. All
-/// share localhost. Clients write and read keys while nodes are partitioned, paused and killed, and lose power. The
-/// command runs for at most two minutes, unless --seeds or --for is given. The exit codes are those of `gate`.
-///
-/// A request that begins with a method and a path is sent by HTTP, and one that begins with another word in capitals by
-/// the Redis protocol. Anything else is a command, in which {port} and {host} name a node. seedstorm learns the answers
-/// in a trial run.
-#[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
-pub(crate) struct Args {
-    /// A Procfile with a line such as `node0: ./store --port 7000` for each node, or a Compose file
-    #[arg(value_name = "FILE", default_value = "Procfile")]
-    file: PathBuf,
-    /// The port on which each node serves clients, in the order of the Procfile. Without it, the command lists the
-    /// ports on which the nodes listen
-    #[arg(long, alias = "port", value_name = "PORT,…", value_delimiter = ',', value_parser = clap::value_parser!(u16).range(1..))]
-    ports: Vec<u16>,
-    /// The request that sets {key} to {value}
-    #[arg(long, value_name = "REQUEST", requires = "get")]
-    put: Option<String>,
-    /// The request that reads {key}
-    #[arg(long, value_name = "REQUEST", requires = "put")]
-    get: Option<String>,
-    /// The request that sets {key} to {new} if its value is {old}
-    #[arg(long, value_name = "REQUEST", requires = "put")]
-    cas: Option<String>,
-    /// What the store promises. `durable` allows stale reads, and checks only that no acknowledged write is lost
-    #[arg(long, value_parser = ["linearizable", "durable"], default_value = "linearizable")]
-    promise: String,
-    /// A command that initialises or joins the nodes. It runs once, on the node with the first port, when the nodes
-    /// listen; can be repeated
-    #[arg(long, value_name = "COMMAND")]
-    setup: Vec<String>,
-    /// Start all nodes at once. By default, each waits until the one before it listens
-    #[arg(long)]
-    start_together: bool,
-    /// Leave out power failures, for a store that does not sync its files
-    #[arg(long)]
-    no_power_failures: bool,
-    /// Leave out kills and power failures, for a store that keeps its data only in memory
-    #[arg(long)]
-    no_restarts: bool,
-    /// Print the scenario after the trial run, for `gate` and `sweep`, and run no seed
-    #[arg(long, conflicts_with_all = ["set", "level", "json"])]
-    print: bool,
-    #[command(flatten, next_help_heading = "Options of `gate`")]
-    pub(crate) options: GateOptions,
-}
-
-const EXAMPLES: &str = r#"Examples:
-  seedstorm cluster Procfile --ports 7000,7001,7002 \
-    --put 'POST /kv/{key} {"value": "{value}"}' --get 'GET /kv/{key}'
-  seedstorm cluster Procfile --ports 7000,7001,7002 --put 'SET {key} {value}' --get 'GET {key}'
-  seedstorm cluster Procfile --ports 7000,7001,7002 \
-    --put './ctl --port {port} put {key} {value}' --get './ctl --port {port} get {key}'
-
-`seedstorm guide cluster` has a tutorial."#;
+pub(crate) use args::Args;
 
 impl Command for Args {
     fn execute(&self, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
@@ -103,7 +44,7 @@ impl Command for Args {
 fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
     let (started, options) = (Instant::now(), &args.options);
     runner_named(runners, PROTOCOL).map_err(|error| CliError::input(error.message))?;
-    args.check()?;
+    check(args)?;
     let (files, trials) = (&options.failure_args.open()?, Trials { args, runners, started });
     let cluster = Cluster::read(args)?;
     cluster.launch.iter().flat_map(|launch| &launch.procfile.warnings).for_each(|note| console.print_note(note));
@@ -150,20 +91,16 @@ fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Resul
     options.outputs.report(results, console)
 }
 
-impl Args {
-    fn check(&self) -> Result<(), CliError> {
-        self.options.check()?;
-        if self.options.shard.is_some() && self.options.seeds.is_none() {
-            return Err(CliError::input("--shard needs --seeds"));
-        }
-        if self.cas.is_some() && self.promise == "durable" {
-            return Err(CliError::input(
-                "--cas: --promise durable writes each key only once; remove one of these options",
-            ));
-        }
-        let checked = self.requests().map_or(Ok(()), |requests| requests.check());
-        checked.map_err(|error| {
-            CliError::input(format!("{}: {}", scenario::option_of(&error.field).unwrap_or_default(), error.message))
-        })
+fn check(args: &Args) -> Result<(), CliError> {
+    args.options.check()?;
+    if args.options.shard.is_some() && args.options.seeds.is_none() {
+        return Err(CliError::input("--shard needs --seeds"));
     }
+    if args.cas.is_some() && args.promise == "durable" {
+        return Err(CliError::input("--cas: --promise durable writes each key only once; remove one of these options"));
+    }
+    let checked = args.requests().map_or(Ok(()), |requests| requests.check());
+    checked.map_err(|error| {
+        CliError::input(format!("{}: {}", scenario::option_of(&error.field).unwrap_or_default(), error.message))
+    })
 }

@@ -2,7 +2,6 @@
 
 mod services;
 
-use crate::project::load_compose_only;
 use std::collections::BTreeMap;
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -25,12 +24,13 @@ use seedstorm_cli::terminal::console::Console;
 use seedstorm_cli::terminal::error::{CliError, ErrorLocation};
 use seedstorm_cli::terminal::exit::Exit;
 use seedstorm_cli::terminal::shell::{command, quote};
-use seedstorm_compose::{
-    self as compose, MARIADB_SCRIPT, POSTGRES_SCRIPT, Proposal, SETTINGS_FILE, Suite, Translation, propose_suite,
-};
+use seedstorm_compose as compose;
+use seedstorm_compose::{MARIADB_SCRIPT, POSTGRES_SCRIPT, Proposal, SETTINGS_FILE, Suite, Translation, propose_suite};
 use seedstorm_kernel::scenario::{Document, ScenarioError};
 use seedstorm_model::orchestrator::AssertionKind;
 use serde_json::Map;
+
+use crate::project::load_compose_only;
 
 /// {programs} Set up a test for a Compose file, and check that the application runs without faults
 ///

@@ -6,18 +6,13 @@ mod usage;
 use std::io;
 use std::path::PathBuf;
 
-use crate::project;
-use crate::project::changes;
-use crate::project::changes::changed_secrets;
-use contents::{Contents, REPRODUCER};
 use seedstorm_application::spec::PROTOCOL;
 use seedstorm_application::stored;
 use seedstorm_base::atomic_file::{parent_directory, temporary_file_in};
 use seedstorm_base::json;
 use seedstorm_campaign::runner::Runner;
 use seedstorm_cli::options::added::Command;
-use seedstorm_cli::options::reproducer_input::Images;
-use seedstorm_cli::options::reproducer_input::{load_checked, load_to_run};
+use seedstorm_cli::options::reproducer_input::{Images, load_checked, load_to_run};
 use seedstorm_cli::options::run_output::check_overwrite;
 use seedstorm_cli::pipeline::reproducer_file::with_ending;
 use seedstorm_cli::report::terminal::{plural, visible};
@@ -26,6 +21,10 @@ use seedstorm_cli::terminal::error::CliError;
 use seedstorm_cli::terminal::exit::Exit;
 use seedstorm_cli::terminal::shell::quote;
 use seedstorm_kernel::scenario::Reproducer;
+
+use crate::project;
+use crate::project::changes::{self, changed_secrets};
+use contents::{Contents, REPRODUCER};
 use usage::Usage;
 
 /// {programs} Pack a reproducer with its container images and mounted files into a tar archive

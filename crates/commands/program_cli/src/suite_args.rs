@@ -2,8 +2,6 @@
 
 use std::path::PathBuf;
 
-use crate::accept::AcceptEntry;
-use crate::project::suite;
 use seedstorm_application::settings::SuiteArguments;
 use seedstorm_cli::options::only::OnlyArgs;
 use seedstorm_cli::terminal::console::Console;
@@ -11,6 +9,9 @@ use seedstorm_cli::terminal::error::CliError;
 use seedstorm_cli::terminal::shell::quote;
 use seedstorm_compose::{SETTINGS_FILE, Suite, file_in, own_file};
 use seedstorm_kernel::scenario::{Document, ScenarioError};
+
+use crate::accept::AcceptEntry;
+use crate::project::suite;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct SuiteArgs {

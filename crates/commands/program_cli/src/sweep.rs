@@ -7,6 +7,8 @@ mod notes;
 pub(crate) mod page;
 mod service_map;
 
+use std::sync::atomic::Ordering;
+
 use seedstorm_application::settings::FaultLevel;
 use seedstorm_base::json;
 use seedstorm_base::rng::Seed;
@@ -25,7 +27,6 @@ use seedstorm_kernel::activity;
 use seedstorm_kernel::runner::Runner;
 use seedstorm_kernel::scenario::ScenarioError;
 use serde_json::Value;
-use std::sync::atomic::Ordering;
 
 use crate::project::has_cluster_level;
 use crate::suite_args::SuiteArgs;

@@ -14,18 +14,11 @@ use std::path::PathBuf;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use results::SuiteResults;
 use seedstorm_base::rng::Seed;
 use seedstorm_campaign::campaign::{CampaignOptions, Job, RecheckSample, Results, Shard};
 use seedstorm_campaign::runner::Runner;
 use seedstorm_cli::options::added::Command;
-use seedstorm_cli::options::ci_output::open_first_report;
-use stages::suite::{FIRST_SEEDS, Suite, SuiteFaults};
-
-use crate::project::COMPOSE_TIME;
-use crate::suite_args::SuiteArgs;
-use accept_args::AcceptArgs;
-use seedstorm_cli::options::ci_output::CiOutput;
+use seedstorm_cli::options::ci_output::{CiOutput, open_first_report};
 use seedstorm_cli::options::failure_args::FailureArgs;
 use seedstorm_cli::options::fault_level::FaultLevelArgs;
 use seedstorm_cli::options::scenario_files::note_origin;
@@ -41,6 +34,12 @@ use seedstorm_cli::terminal::interrupt;
 use seedstorm_cli::terminal::progress::Progress;
 use seedstorm_cli::terminal::shell::command;
 use seedstorm_cli::terminal::units::{first_seed, wall_time};
+
+use crate::project::COMPOSE_TIME;
+use crate::suite_args::SuiteArgs;
+use accept_args::AcceptArgs;
+use results::SuiteResults;
+use stages::suite::{FIRST_SEEDS, Suite, SuiteFaults};
 
 /// {programs} Find bugs and flaky tests with the test command that you have
 ///

@@ -1,7 +1,6 @@
 //! `completions`: prints completion scripts for shells.
 
 use std::collections::BTreeSet;
-use std::path::Path;
 
 use clap::builder::PossibleValuesParser;
 use clap_complete::Shell;

@@ -1,7 +1,7 @@
 //! `list`: lists questions, sweeps, scenarios, protocols, properties, bugs and faults.
 
-use seedstorm_campaign::shipped;
 use clap::ValueEnum;
+use seedstorm_campaign::shipped;
 
 use crate::report::listing::{self, Listing, ListingPart};
 use crate::report::question_list::QuestionList;

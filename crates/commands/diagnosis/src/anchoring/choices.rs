@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use seedstorm_base::ids::{NodeId, NodeNames};
 use seedstorm_base::time::{Span, Time};
+use seedstorm_campaign::campaign::stated::Stated;
 use seedstorm_kernel::sim::Outcome;
 use seedstorm_model::fault::request::RequestFault;
 use seedstorm_model::fault::trigger::{Occurrence, Trigger, TriggerEvent};
@@ -15,9 +16,10 @@ use seedstorm_model::process::anchor::{Anchor, Route, Visit};
 use seedstorm_model::process::jitter::{DelayedThreads, FixedDelay, Jitter};
 use seedstorm_model::process::site::Call;
 
-use super::Versions;
 use super::visits::{is_telling, test_at, without_random_names};
-use seedstorm_campaign::campaign::stated::Stated;
+
+/// The versions of one fault, the most stable first and the present one last. A version may have several entries.
+pub(crate) type Versions = Vec<Vec<FaultEntry>>;
 
 /// A shorter delay after a trigger is tried as none. Latencies vary by as much, so it could pass the next event.
 const NEGLIGIBLE: Span = Span::ms(1);

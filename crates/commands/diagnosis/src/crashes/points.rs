@@ -2,12 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use serde::Serialize;
-
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_model::fault::{AfterFact, Fault, FaultEntry, StrikePoint, Target, Unsynced};
 use seedstorm_model::process::anchor::{Anchor, Route};
+use serde::Serialize;
 
 /// A call that changes or syncs a file. Calls are the same point if their nodes and their sites are the same, and so
 /// are the sites of the changes before them.

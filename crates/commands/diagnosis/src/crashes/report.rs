@@ -2,9 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use serde::Serialize;
-
-use super::points::CrashPoint;
 use seedstorm_base::digits::one_or_many;
 use seedstorm_base::ids::NodeNames;
 use seedstorm_campaign::campaign::Artifacts;
@@ -16,6 +13,9 @@ use seedstorm_cli::report::run::message;
 use seedstorm_cli::report::run::verdict::subtitle;
 use seedstorm_cli::report::terminal::{Table, TextReport, TextStyle, count, plural};
 use seedstorm_kernel::sim::Failure;
+use serde::Serialize;
+
+use super::points::CrashPoint;
 
 /// How many sites the table has at most. Those with failures come first.
 const MOST_ROWS: usize = 30;

@@ -11,10 +11,12 @@ use seedstorm_application::spec::PROTOCOL;
 use seedstorm_application::stored;
 use seedstorm_base::rng::{Seed, Seeds};
 use seedstorm_base::time::Time;
+use seedstorm_campaign::chances::FailedRun;
+use seedstorm_campaign::runner::{RunOptions, Runner};
 use seedstorm_kernel::capture::SparedFile;
 use seedstorm_kernel::logs;
 use seedstorm_kernel::panics::catch_panic;
-use seedstorm_kernel::scenario::Scenario;
+use seedstorm_kernel::scenario::{Scenario, ScenarioError};
 use seedstorm_kernel::sim::{Outcome, Tracer};
 use seedstorm_model::failure::FailureCause;
 use seedstorm_model::fault::{Fault, FaultPlan};
@@ -22,10 +24,18 @@ use seedstorm_model::orchestrator::AssertionKind;
 use seedstorm_oracle::experiment::Experiment;
 use seedstorm_oracle::script::Reading;
 
-use super::DiagnosisError;
 use super::confirmation::{Check, Verdict};
-use seedstorm_campaign::chances::FailedRun;
-use seedstorm_campaign::runner::{RunOptions, Runner};
+
+/// Why a run could not be recorded.
+#[derive(Debug)]
+pub(crate) enum DiagnosisError {
+    /// A setting is invalid.
+    Scenario(ScenarioError),
+    /// The stop flag was set.
+    Interrupted,
+    /// The run had another digest when it was repeated.
+    Nondeterministic,
+}
 
 /// How many recorded runs are kept for other failures.
 const MOST_SHARED: usize = 3;

@@ -10,10 +10,9 @@ use std::path::{Path, PathBuf};
 use seedstorm_account::{Account, Entry, Kind, TestRun};
 use seedstorm_application::secrets::Secrets;
 use seedstorm_application::stored;
+use seedstorm_campaign::campaign::answer::SourceExcerpt;
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_suite::Reason;
-
-use seedstorm_campaign::campaign::answer::SourceExcerpt;
 
 /// How many names of files and directories are searched, and how large a source file may be.
 const MOST_NAMES: usize = 100_000;

@@ -6,8 +6,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::time::Duration;
 
-use super::instant::{Instant, Route, computer_of};
-use super::raw_terminal::RawTerminal;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_campaign::runner::inspection::StoppedRun;
@@ -17,6 +15,9 @@ use seedstorm_cli::terminal::error::CliError;
 use seedstorm_cli::terminal::exit::Exit;
 use seedstorm_cli::terminal::interrupt;
 use seedstorm_model::process::computer::{CommandProgress, Computer};
+
+use super::instant::{Instant, Route, computer_of};
+use super::raw_terminal::RawTerminal;
 
 /// After this much virtual time, a command gets the input that is there, although it does not seem to wait for any.
 const UNASKED: Span = Span::secs(1);

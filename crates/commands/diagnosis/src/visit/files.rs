@@ -7,7 +7,6 @@ use std::io::{self, Write};
 use std::path::{Component, Path, PathBuf};
 use std::rc::Rc;
 
-use super::instant::{Instant, Route};
 use seedstorm_base::atomic_file::parent_directory;
 use seedstorm_base::time::Time;
 use seedstorm_campaign::runner::inspection::{Export, FileView};
@@ -16,6 +15,8 @@ use seedstorm_cli::terminal::console::Console;
 use seedstorm_cli::terminal::error::CliError;
 use seedstorm_cli::terminal::exit::Exit;
 use seedstorm_model::process::capture::{Captured, ExportedFile, FileContent, NodeEvent};
+
+use super::instant::{Instant, Route};
 
 /// Writes the files of one export.
 #[derive(Default)]

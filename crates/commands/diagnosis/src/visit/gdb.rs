@@ -10,9 +10,6 @@ use std::rc::Rc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use super::VisitArgs;
-use super::gdb_link::{Link, Listener, Next};
-use super::instant::{Instant, Route, computer_of};
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::Digest;
 use seedstorm_campaign::runner::RunResult;
@@ -27,6 +24,10 @@ use seedstorm_cli::terminal::interrupt;
 use seedstorm_cli::terminal::shell::quote;
 use seedstorm_kernel::scenario::Expect;
 use seedstorm_model::process::computer::DebuggerLink;
+
+use super::args::VisitArgs;
+use super::gdb_link::{Link, Listener, Next};
+use super::instant::{Instant, Route, computer_of};
 
 /// The programs that only start another one.
 const WRAPPERS: [&str; 8] = ["sh", "bash", "dash", "ash", "tini", "dumb-init", "docker-init", "gosu"];

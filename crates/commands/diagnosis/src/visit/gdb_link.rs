@@ -9,12 +9,13 @@ use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::atomic::Ordering;
 
-use super::instant::Instant;
 use seedstorm_cli::report::terminal::visible;
 use seedstorm_cli::terminal::console::Console;
 use seedstorm_cli::terminal::error::CliError;
 use seedstorm_cli::terminal::interrupt;
 use seedstorm_model::process::computer::DebuggerLink;
+
+use super::instant::Instant;
 
 const HELP: &str = "goto INSTANT  goes to a time, a fault, line:TEXT or the violation, forwards or backwards\n\
                     processes     lists the processes of the service\n\

@@ -9,10 +9,11 @@ use seedstorm_base::atomic_file::parent_directory;
 use seedstorm_base::json;
 use seedstorm_campaign::formats::{self, placed};
 use seedstorm_campaign::shipped;
-use seedstorm_compose::{self as compose, Procfile, StartLine};
-
-use super::Args;
 use seedstorm_cli::terminal::error::CliError;
+use seedstorm_compose as compose;
+use seedstorm_compose::{Procfile, StartLine};
+
+use super::args::Args;
 
 /// The commands that compile a program before they run it.
 const COMPILERS: [&str; 5] = ["go run", "cargo run", "mvn ", "gradle ", "./gradlew "];

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use seedstorm_application::spec::Application;
-use seedstorm_kernel::scenario::LINE_BREAK;
-
-use super::Args;
-use super::nodes::{Cluster, Node};
-use super::trial::Trials;
 use seedstorm_cli::terminal::error::CliError;
 use seedstorm_cli::terminal::shell::{command, quote};
+use seedstorm_kernel::scenario::LINE_BREAK;
+
+use super::args::Args;
+use super::nodes::{Cluster, Node};
+use super::trial::Trials;
 
 /// How many of the ports of a node are tried.
 const MOST_TRIED: usize = 4;

@@ -1,13 +1,12 @@
 //! What the verdict on a replicated store adds: what was not tried, and how to see past a finding.
 
-use super::results::StoreResults;
-use super::results::StoreTest;
 use seedstorm_application::cluster_faults::MIXTURES;
 use seedstorm_campaign::campaign::answer::Needs;
 use seedstorm_campaign::campaign::{CampaignVerdict, Finding, ScenarioResults};
+use seedstorm_cli::report::campaign::report::Limit;
 use seedstorm_model::fault::FaultKind;
 
-use seedstorm_cli::report::campaign::report::Limit;
+use super::results::{StoreResults, StoreTest};
 
 const SMALL_LOG: &str = "a run makes only a few hundred writes, so start the store with a small limit for its log, \
     such as 20 entries, to test its snapshots and the compaction of its log";

@@ -8,16 +8,16 @@ use seedstorm_application::settings::{RequestKind, StoreRequests, command_words}
 use seedstorm_application::spec::PROTOCOL;
 use seedstorm_application::stored::project_path;
 use seedstorm_base::atomic_file::parent_directory;
+use seedstorm_cli::terminal::shell::quote;
 use seedstorm_compose::Procfile;
 use seedstorm_kernel::scenario::{Document, Origin, ScenarioError};
 use serde_json::{Value, json};
 
-use super::Args;
+use super::args::Args;
 use super::host::Commands;
 use super::nodes::{Cluster, Launch, Node};
 use super::yaml::Yaml;
 use crate::project;
-use seedstorm_cli::terminal::shell::quote;
 
 /// How many operations a run has. A command costs a process for each request.
 const OPERATIONS: u32 = 480;

@@ -8,15 +8,15 @@ use seedstorm_base::rng::Seed;
 use seedstorm_campaign::campaign::Job;
 use seedstorm_campaign::runner::Runner;
 use seedstorm_cli::pipeline::budget::GRACE;
-use seedstorm_kernel::activity;
-use seedstorm_kernel::scenario::Scenario;
-
-use super::Args;
-use super::nodes::Cluster;
 use seedstorm_cli::terminal::error::CliError;
 use seedstorm_cli::terminal::exit::Exit;
 use seedstorm_cli::terminal::stop_timer::StopTimer;
 use seedstorm_cli::terminal::{heartbeat, interrupt};
+use seedstorm_kernel::activity;
+use seedstorm_kernel::scenario::Scenario;
+
+use super::args::Args;
+use super::nodes::Cluster;
 
 /// How long the test of a replicated store runs if no option limits it. All of its work ends within two minutes.
 pub(crate) const CLUSTER_TIME: Duration = Duration::from_secs(117).saturating_sub(GRACE);

@@ -4,12 +4,11 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use clap::ValueEnum;
-use serde_json::{Map, Value, json};
-
 use seedstorm_base::json;
 use seedstorm_base::time::Span;
 use seedstorm_cli::terminal::error::CliError;
 use seedstorm_kernel::scenario::{FORMAT, ScenarioError};
+use serde_json::{Map, Value, json};
 
 /// What it takes to pass a message from one process to another, at least and at most.
 const OVERHEAD: [Span; 2] = [Span::us(50), Span::us(250)];

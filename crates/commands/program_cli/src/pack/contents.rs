@@ -5,7 +5,6 @@ use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::path::{Component, Path, PathBuf};
 
-use super::usage::{PARENT, Usage};
 use seedstorm_application::secrets::{self, Secrets};
 use seedstorm_application::settings::{Secret, SecretSource, Settings};
 use seedstorm_application::stored;
@@ -14,6 +13,8 @@ use seedstorm_cli::report::run::json;
 use seedstorm_cli::terminal::error::CliError;
 use seedstorm_compose::{defines_secret, read_secret_file};
 use seedstorm_kernel::scenario::{Reproducer, Scenario, ScenarioError};
+
+use super::usage::{PARENT, Usage};
 
 /// The name of the reproducer, which is the first file of an archive.
 pub(super) const REPRODUCER: &str = "run.reproducer.json";

@@ -3,12 +3,15 @@
 //! An application may have no file, and drawing its fault plans takes trial runs. So each of its runs is sent through a
 //! pipe, as two lines of JSON: a reproducer, and the values of its secrets.
 
-use seedstorm_application::secrets;
-use seedstorm_application::secrets::Secrets;
+use std::collections::BTreeMap;
+use std::io::{self, Write};
+use std::process::Command;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use seedstorm_application::secrets::{self, Secrets};
 use seedstorm_application::stored;
 use seedstorm_base::json;
-use seedstorm_base::rng::Digest;
-use seedstorm_base::rng::Seed;
+use seedstorm_base::rng::{Digest, Seed};
 use seedstorm_campaign::campaign::{DeterminismCheck, Job, Nondeterminism};
 use seedstorm_cli::options::added;
 use seedstorm_cli::pipeline::case::Case;
@@ -19,14 +22,8 @@ use seedstorm_cli::terminal::exit::Exit;
 use seedstorm_cli::terminal::{interrupt, test_process};
 use seedstorm_kernel::activity;
 use seedstorm_kernel::panics::catch_panic;
-use seedstorm_kernel::runner::RunOptions;
-use seedstorm_kernel::runner::Runner;
-use seedstorm_kernel::runner::runner_named;
+use seedstorm_kernel::runner::{RunOptions, Runner, runner_named};
 use seedstorm_kernel::scenario::{FORMAT, Reproducer, ScenarioError};
-use std::collections::BTreeMap;
-use std::io::{self, Write};
-use std::process::Command;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 /// Print the digest of each run on the standard input, one per line
 #[derive(Debug, clap::Args)]

@@ -9,7 +9,8 @@ use seedstorm_cli::report::run::replay_diff::Changes;
 use seedstorm_kernel::runner::Runner;
 use seedstorm_kernel::scenario::{Reproducer, Scenario, ScenarioError};
 
-use super::{changes, read_secrets, suite};
+use super::translation::read_secrets;
+use super::{changes, suite};
 
 pub(crate) struct ProjectReproducers;
 

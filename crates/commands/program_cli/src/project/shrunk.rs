@@ -22,8 +22,9 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use super::loading::load_from;
 use super::suite;
-use super::{load_from, read_scenario};
+use super::translation::read_scenario;
 
 /// The sections of which a file states only the entries that differ from those of the project.
 pub(crate) const MERGED: [&str; 7] = ["boot", "budget", "clock", "disk", "network", "node", "workload"];

@@ -9,14 +9,14 @@ use seedstorm_application::stored;
 use seedstorm_base::json::to_value;
 use seedstorm_base::rng::Seed;
 use seedstorm_base::time::Span;
+use seedstorm_campaign::runner::{RunOptions, Runner, prepare};
+use seedstorm_campaign::shrink::ShrunkScenario;
 use seedstorm_campaign::shrink::added_passes::ScenarioFile;
+use seedstorm_campaign::shrink::scenario_file::{format_fields, text};
 use seedstorm_kernel::scenario::{Document, FORMAT, Scenario, ScenarioError};
 use serde_json::{Map, Value, json};
 
 use super::shrunk::{self, KEPT_SETTINGS, MERGED, Recorded};
-use seedstorm_campaign::runner::{RunOptions, Runner, prepare};
-use seedstorm_campaign::shrink::ShrunkScenario;
-use seedstorm_campaign::shrink::scenario_file::{format_fields, text};
 
 /// Returns the file for a shrunk scenario that will be stored at `path`.
 pub(crate) fn scenario_file(

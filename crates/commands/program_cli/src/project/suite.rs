@@ -6,15 +6,17 @@ use seedstorm_application::settings::{ComposeOrigin, SuiteArguments};
 use seedstorm_application::stored::{self, Layer, include_files};
 use seedstorm_base::atomic_file::parent_directory;
 use seedstorm_base::json;
-use seedstorm_compose::{self as compose, SETTINGS_FILE, Suite};
+use seedstorm_campaign::formats::{is_yaml, placed};
+use seedstorm_compose as compose;
+use seedstorm_compose::{SETTINGS_FILE, Suite};
 use seedstorm_kernel::scenario::{Document, Scenario, ScenarioError};
 use serde_json::{Map, Value};
 
-use super::{
-    all_placed, document_of, environment, named_project, read_scenario, relative_path, selecting, without_errors,
+use super::translation::{
+    all_placed, document_of, named_project, read_scenario, relative_path, selecting, without_errors,
 };
+use super::variables::environment;
 use crate::accept::{self, AcceptEntry};
-use seedstorm_campaign::formats::{is_yaml, placed};
 
 /// The file that a suite uses if none is named. A workflow takes the place of the Compose file.
 pub(crate) fn default_file(suite: &Suite) -> Option<PathBuf> {

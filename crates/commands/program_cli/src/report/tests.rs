@@ -4,7 +4,6 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use seedstorm_campaign::campaign::Results;
-
 use seedstorm_cli::report::TextFormat;
 use seedstorm_cli::report::campaign::entry::{Content, Kind, Severity};
 use seedstorm_cli::report::campaign::report::{Limit, Status};

@@ -1,6 +1,5 @@
 //! Which charts the sweep of an application has if its file defines none.
 
-use super::grid::condition;
 use seedstorm_cli::report::sweep::application::{called_services, occurs, varied};
 use seedstorm_cli::sweep::chart_spec::{ChartSpec, Kind};
 use seedstorm_cli::sweep::results::Results;
@@ -8,6 +7,8 @@ use seedstorm_cli::sweep::sample::{Unit, VIOLATIONS};
 use seedstorm_cli::sweep::unit_of;
 use seedstorm_cli::sweep::wire::{OUTAGES, calls_to};
 use seedstorm_model::orchestrator::REPORTED;
+
+use super::grid::condition;
 
 /// For how many services the calls are drawn.
 const CALLS_MAX: usize = 6;

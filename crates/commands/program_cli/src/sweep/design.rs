@@ -3,19 +3,17 @@
 use std::collections::BTreeSet;
 use std::sync::atomic::AtomicBool;
 
-use seedstorm_cli::sweep::application::Point;
-use seedstorm_cli::sweep::application::is_variable;
-use serde_json::Value;
-
-use super::grid::grid_of;
-use super::grid::{condition, dependencies, known_variables, spelled};
 use seedstorm_base::rng::Seed;
 use seedstorm_campaign::campaign::Job;
 use seedstorm_campaign::runner::{RunOptions, Runner};
 use seedstorm_cli::settings::{PlainFault, REPAIR};
+use seedstorm_cli::sweep::application::{Point, is_variable};
 use seedstorm_cli::sweep::axis::{self, Axis};
 use seedstorm_cli::sweep::design::Design;
 use seedstorm_kernel::scenario::ScenarioError;
+use serde_json::Value;
+
+use super::grid::{condition, dependencies, grid_of, known_variables, spelled};
 
 /// The conditions that each dependency gets by default, with their values.
 const DEFAULT_AXES: [(&str, [&str; 4]); 2] =

@@ -1,19 +1,17 @@
 //! Says what a sweep over an application could not measure, and why.
 
-use seedstorm_cli::sweep::application::Point;
-use seedstorm_cli::sweep::application::is_own_path;
-use serde_json::Value;
-
-use super::design::NO_TRAFFIC;
-use super::grid::condition;
-use super::grid::keeps_faults;
 use seedstorm_cli::report::sweep::application::{cell_name, occurs};
 use seedstorm_cli::report::terminal::plural;
+use seedstorm_cli::sweep::application::{Point, is_own_path};
 use seedstorm_cli::sweep::axis::Axis;
 use seedstorm_cli::sweep::cell::Cell;
 use seedstorm_cli::sweep::design::Design;
 use seedstorm_cli::sweep::results::Results;
 use seedstorm_cli::sweep::wire::{OUTAGES, Part, REQUESTS, TIMED_OUT};
+use serde_json::Value;
+
+use super::design::NO_TRAFFIC;
+use super::grid::{condition, keeps_faults};
 
 const NOT_DECODED: &str = "the requests of the load use TLS or a protocol that seedstorm does not decode, so it is not \
     known whether they succeed; first_answer, refused and reset take the place of latency and availability";

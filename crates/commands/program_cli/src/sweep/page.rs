@@ -2,16 +2,16 @@
 
 use std::fmt::{self, Write};
 
-use super::grid::condition;
-use super::service_map;
 use seedstorm_cli::report::html::Escaped;
 use seedstorm_cli::report::sweep::application::{called_services, cell_name, first_value, occurs, short_name};
 use seedstorm_cli::report::sweep::charts::{FEATURED, chart_specs};
 use seedstorm_cli::report::sweep::figures::significant;
-use seedstorm_cli::report::sweep::page::ApplicationPart;
-use seedstorm_cli::report::sweep::page::Page;
+use seedstorm_cli::report::sweep::page::{ApplicationPart, Page};
 use seedstorm_cli::report::terminal::plural;
 use seedstorm_cli::sweep::wire::{Part, REQUESTS, calls_to};
+
+use super::grid::condition;
+use super::service_map;
 
 const STYLE: &str = include_str!("page.css");
 

@@ -2,14 +2,14 @@
 
 use std::path::PathBuf;
 
-use super::results::SuiteResults;
-use crate::accept::{self, AcceptEntry, AcceptState};
 use seedstorm_base::atomic_file::{parent_directory, temporary_file_in};
 use seedstorm_campaign::campaign::ScenarioResults;
-
 use seedstorm_cli::report::terminal::{plural, visible};
 use seedstorm_cli::terminal::console::Console;
 use seedstorm_cli::terminal::error::CliError;
+
+use super::results::SuiteResults;
+use crate::accept::{self, AcceptEntry, AcceptState};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct AcceptArgs {

@@ -11,13 +11,12 @@ use seedstorm_base::ddmin::ddmin;
 use seedstorm_base::distribution::Distribution;
 use seedstorm_base::rng::Seed;
 use seedstorm_base::time::{Span, Time};
+use seedstorm_campaign::campaign::suite::Disturbance;
 use seedstorm_kernel::runner::{RunOptions, Runner};
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_kernel::sim::{FailureIdentity, Outcome};
 use seedstorm_model::fault::{Fault, FaultEntry, FaultPlan};
 use seedstorm_model::process::jitter::FixedDelay;
-
-use seedstorm_campaign::campaign::suite::Disturbance;
 
 /// How many runs the search may take until it only shortens the delays that are left.
 const MOST_RUNS: u32 = 120;

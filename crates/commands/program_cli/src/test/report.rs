@@ -13,6 +13,7 @@ use seedstorm_cli::report::campaign::builder::added::Wording;
 use seedstorm_cli::report::terminal::plural;
 
 use super::results::SuiteResults;
+
 pub(crate) use calls::has_attempts;
 
 /// Whether these are the results of a suite.

@@ -5,7 +5,7 @@
 
 mod listing;
 
-use std::num::NonZeroU32;
+use std::num::{NonZeroU32, NonZeroUsize};
 use std::sync::atomic::AtomicBool;
 use std::time::Instant;
 
@@ -13,23 +13,20 @@ use seedstorm_base::rng::{Seed, Seeds};
 use seedstorm_base::time::Span;
 use seedstorm_campaign::shrink::added_passes::Pass;
 use seedstorm_campaign::shrink::limits::Limits;
-use seedstorm_campaign::shrink::pool::Pool;
+use seedstorm_campaign::shrink::pool::{Finished, Pool};
+use seedstorm_campaign::shrink::search::{Search, Trials, with_fresh_seeds_after_boot};
 use seedstorm_campaign::shrink::{
     Conclusion, NoListener, ShrinkBudget, ShrinkError, ShrunkScenario, Size, result_of, scenario_file,
 };
+use seedstorm_diagnosis::selection::{selected, with_tests};
 use seedstorm_kernel::runner::Runner;
-use seedstorm_kernel::scenario::Scenario;
-use seedstorm_kernel::scenario::{Reproducer, with_explicit_plan};
+use seedstorm_kernel::scenario::{Reproducer, Scenario, with_explicit_plan};
 use seedstorm_kernel::sim::Outcome;
 use seedstorm_model::fault::{Fault, FaultEntry, Target};
 use seedstorm_model::process::jitter::{Delay, DelayedThreads, FixedDelay, Jitter};
 
 use super::calls::{Reaimed, reaim};
-use crate::test::NonZeroUsize;
 use listing::{Listing, single_tests};
-use seedstorm_campaign::shrink::pool::Finished;
-use seedstorm_campaign::shrink::search::{Search, Trials, with_fresh_seeds_after_boot};
-use seedstorm_diagnosis::selection::{selected, with_tests};
 
 /// Under how many seeds the failed test is tried alone, and under how many a flaky test must pass once.
 const SEEDS: u32 = 4;

@@ -10,7 +10,6 @@ use crate::report::history::text::{self, HistoryReport, UnknownReason};
 use crate::report::terminal::plural;
 use crate::terminal::error::CliError;
 use crate::terminal::exit::Exit;
-use seedstorm_history::Value;
 use seedstorm_history::checker::{self, CheckResult, ObjectModel, Shape};
 use seedstorm_history::explain::{self, Explanation};
 use seedstorm_history::linearizability::{Limits, SearchStats, Verdict};

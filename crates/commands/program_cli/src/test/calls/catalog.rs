@@ -9,7 +9,7 @@ use seedstorm_oracle::attempts::Attempt;
 use seedstorm_oracle::history::{History, JointCoverage, Trace};
 use seedstorm_oracle::results::CallResults;
 
-use super::EnumerationOptions;
+use super::enumeration::EnumerationOptions;
 use super::runs::{Finished, Runs};
 use super::walk::Recorded;
 use super::work::{Kind, Plan, Planned};

@@ -10,6 +10,7 @@ use seedstorm_oracle::reference::Reference;
 use seedstorm_oracle::results::{CallResults, Gap};
 
 use super::catalog::Catalog;
+use super::enumeration::{Enumerated, EnumerationOptions};
 use super::investigation::{Investigation, Memos};
 use super::planner::Planner;
 use super::runs::{Halt, Runs, locked};
@@ -17,7 +18,6 @@ use super::trunk::Trunk;
 use super::tuning::POLL_INTERVAL;
 use super::walker::{Reached, Walker};
 use super::work::{Plan, SeedEnd, Work, WorkResult, Worker};
-use super::{Enumerated, EnumerationOptions};
 
 struct State<'a> {
     planner: Planner,

@@ -19,12 +19,13 @@ use seedstorm_oracle::experiment::{Course, Experiment, FULL_FREEZE, Procedure, S
 use seedstorm_oracle::results::{AttemptEnd, CallFinding, Gap, Injection, Rule, Unjudged};
 use seedstorm_oracle::rules::{Objection, is_suspect, is_worth_retrying, judge};
 
-use super::Observer;
 use super::catalog::Recording;
+use super::enumeration::Observer;
 use super::runs::{Finished, Halt, Runs};
 use super::trunk::Trunk;
 use super::work::{Assignment, Certainty, Check, Checked, Conclusion, Dismissal, Observation};
 use memo::Memo;
+
 pub(super) use memo::Memos;
 
 /// The freezes that are tried if a test does not survive the full one, even without a fault.

@@ -8,6 +8,8 @@ use seedstorm_application::lifecycle::Lifecycle;
 use seedstorm_application::spec::Application;
 use seedstorm_application::{large_suite, stored};
 use seedstorm_base::time::{Span, Time};
+use seedstorm_campaign::revision::revision;
+use seedstorm_diagnosis::selection::with_tests;
 use seedstorm_kernel::runner::Runner;
 use seedstorm_kernel::runner::live::LiveRun;
 use seedstorm_kernel::scenario::{FORMAT, Reproducer, Scenario, ScenarioError};
@@ -17,9 +19,6 @@ use seedstorm_model::fault::{FaultEntry, FaultPlan};
 use seedstorm_oracle::comparison::Comparison;
 use seedstorm_oracle::experiment::{Experiment, Stepping};
 use seedstorm_oracle::record::{Played, Record};
-
-use seedstorm_campaign::revision::revision;
-use seedstorm_diagnosis::selection::with_tests;
 
 /// The virtual time that a run may take. The stepper ends it much earlier.
 const LONGEST_RUN: Span = Span::secs(7 * 86_400);

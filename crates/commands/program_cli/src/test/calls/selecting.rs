@@ -8,9 +8,10 @@ use seedstorm_oracle::history::History;
 use seedstorm_oracle::results::{AttemptEnd, CallFinding, CallResults, Gap, PointResult};
 use seedstorm_suite::selection::{contains, go_test, group_of};
 
+use super::driver;
+use super::enumeration::{Enumerated, EnumerationOptions};
 use super::runs::Runs;
 use super::work::{Dismissal, Event};
-use super::{Enumerated, EnumerationOptions, driver};
 
 /// The part of a name by which a runner skips a test. Go and Rust do not know the package, and Jasmine does not know
 /// the number of a repeated name.

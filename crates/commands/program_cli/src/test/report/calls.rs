@@ -1,16 +1,16 @@
 //! The sentences about broken calls that all reports share.
 
+use seedstorm_application::large_suite::Extent;
+use seedstorm_base::shorten::some_of;
+use seedstorm_campaign::campaign::{CoverageGap, ScenarioResults};
+use seedstorm_cli::report::terminal::{count, plural, visible};
+use seedstorm_oracle::history::JointCoverage;
+use seedstorm_oracle::results::{AttemptEnd, CallResults, Gap, Unjudged, WriteRoute};
+
 use crate::accept::AcceptState;
 use crate::test::call_summary::{CallCounts, FindingGroup, has_no_point};
 use crate::test::calls::Workload;
 use crate::test::results::SuiteResults;
-use seedstorm_application::large_suite::Extent;
-use seedstorm_base::shorten::some_of;
-use seedstorm_campaign::campaign::{CoverageGap, ScenarioResults};
-use seedstorm_oracle::history::JointCoverage;
-use seedstorm_oracle::results::{AttemptEnd, CallResults, Gap, Unjudged, WriteRoute};
-
-use seedstorm_cli::report::terminal::{count, plural, visible};
 
 const MORE_TIME: &str = "allow more time with --for, or divide the work with --shard";
 

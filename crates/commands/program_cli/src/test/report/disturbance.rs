@@ -1,13 +1,13 @@
 //! Says in one sentence which delays or faults make a test fail.
 
-use crate::test::disturbance::FailingPlan;
 use seedstorm_base::ids::NodeNames;
 use seedstorm_base::time::Span;
+use seedstorm_cli::report::terminal::{plural, short_duration};
 use seedstorm_model::fault::links::Shape;
 use seedstorm_model::fault::{Fault, FaultEntry, Target};
 use seedstorm_model::process::jitter::Delay;
 
-use seedstorm_cli::report::terminal::{plural, short_duration};
+use crate::test::disturbance::FailingPlan;
 
 /// What is said about a test that needs no fault.
 pub(crate) const SEED_ONLY: &str = "fails without any delay, under some orders of its threads or some random numbers";

@@ -3,11 +3,10 @@
 use seedstorm_campaign::campaign::suite::Disturbance;
 use seedstorm_campaign::campaign::{Finding, ScenarioResults, Tally};
 use seedstorm_cli::report::campaign::builder::skipped_tests::skipped_tests;
-use seedstorm_model::failure::FailureCause;
-use seedstorm_model::orchestrator::{Assertion, AssertionKind};
-
 use seedstorm_cli::report::campaign::entry::Section;
 use seedstorm_cli::report::terminal::{count, plural};
+use seedstorm_model::failure::FailureCause;
+use seedstorm_model::orchestrator::{Assertion, AssertionKind};
 
 /// How a test fails. Reports list the tests in this order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

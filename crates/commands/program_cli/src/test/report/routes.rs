@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::test::call_summary::{routes, worst_end};
-use seedstorm_oracle::results::{AttemptEnd, CallResults, Injection, PointResult};
-
-use super::calls::unjudged_name;
 use seedstorm_cli::report::campaign::entry::Subject;
 use seedstorm_cli::report::campaign::report::{Badge, Call, Check, Route, Routes, Status, UnjudgedRoutes};
 use seedstorm_cli::report::terminal::TextStyle;
+use seedstorm_oracle::results::{AttemptEnd, CallResults, Injection, PointResult};
+
+use super::calls::unjudged_name;
+use crate::test::call_summary::{routes, worst_end};
 
 const NOT_JUDGED: &str = "some of its calls were not tried, or gave no verdict";
 

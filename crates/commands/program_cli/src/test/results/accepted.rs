@@ -3,17 +3,17 @@
 use std::collections::BTreeSet;
 
 use seedstorm_campaign::campaign::Tally;
+use seedstorm_campaign::campaign::coverage::{CoverageGap, lacks_tests};
+use seedstorm_campaign::campaign::finding::{self, Finding};
+use seedstorm_campaign::campaign::results::ScenarioResults;
+use seedstorm_campaign::campaign::suite::Disturbance;
+use seedstorm_campaign::campaign::tally::is_broken;
 use seedstorm_kernel::sim::FailureKind;
 use seedstorm_model::orchestrator::{AssertionKind, Untested};
 use seedstorm_oracle::results::{AttemptEnd, CallFinding, Gap, Injection, PointResult, Rule};
 
 use super::SuiteResults;
 use crate::accept::{AcceptEntry, AcceptState, FAILING_TEST, FLAKY_TEST, lists, lists_finding, lists_test, normalised};
-use seedstorm_campaign::campaign::coverage::{CoverageGap, lacks_tests};
-use seedstorm_campaign::campaign::finding::{self, Finding};
-use seedstorm_campaign::campaign::results::ScenarioResults;
-use seedstorm_campaign::campaign::suite::Disturbance;
-use seedstorm_campaign::campaign::tally::is_broken;
 
 /// A panic or an endless run leaves the suite without a result, so it cannot be accepted.
 fn is_acceptable(finding: &Finding) -> bool {

@@ -4,14 +4,13 @@ use std::collections::BTreeSet;
 
 use seedstorm_application::stored;
 use seedstorm_base::time::{Span, Time};
+use seedstorm_campaign::shrink::search::Case;
+use seedstorm_diagnosis::selection::with_tests;
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_kernel::sim::Outcome;
 use seedstorm_model::fault::{Fault, FaultEntry};
 use seedstorm_model::orchestrator::ReportedTest;
 use seedstorm_oracle::experiment::Procedure;
-
-use seedstorm_campaign::shrink::search::Case;
-use seedstorm_diagnosis::selection::with_tests;
 
 /// The tests of one case. A selection is given by the indices of the tests that run besides the failed one.
 pub(super) struct Listing {

@@ -6,29 +6,28 @@ use std::sync::atomic::Ordering;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use super::case::SuiteCase;
-use super::events::RECORDING;
-use super::events::SuiteEvent;
-use super::follow_up::MOST_REPORTS;
-use super::seeds::SuiteSeeds;
-use super::suite::SuiteFaults;
-use crate::accept;
-use crate::test::call_summary::{CallCounts, Incomplete, has_no_point};
-use crate::test::calls::{self, Certainty, Enumerated, EnumerationOptions, Observer, Progress, SeedEnd};
 use seedstorm_base::rng::{RngKey, Seed};
-use seedstorm_kernel::scenario::Reproducer;
-use seedstorm_model::label::Label;
-use seedstorm_oracle::history::JointCoverage;
-use seedstorm_oracle::results::{CallFinding, CallResults, Rule};
-
-use super::history_file::HistoryFile;
-use super::trial::Trial;
 use seedstorm_cli::pipeline::budget::TimeLimit;
 use seedstorm_cli::pipeline::case::Pipeline;
 use seedstorm_cli::pipeline::reproducer_file::{INSTALLED, name_part};
 use seedstorm_cli::report::files::REPRODUCER_SUFFIX;
 use seedstorm_cli::terminal::error::CliError;
 use seedstorm_cli::terminal::events::Event;
+use seedstorm_kernel::scenario::Reproducer;
+use seedstorm_model::label::Label;
+use seedstorm_oracle::history::JointCoverage;
+use seedstorm_oracle::results::{CallFinding, CallResults, Rule};
+
+use super::case::SuiteCase;
+use super::events::{RECORDING, SuiteEvent};
+use super::follow_up::MOST_REPORTS;
+use super::history_file::HistoryFile;
+use super::seeds::SuiteSeeds;
+use super::suite::SuiteFaults;
+use super::trial::Trial;
+use crate::accept;
+use crate::test::call_summary::{CallCounts, Incomplete, has_no_point};
+use crate::test::calls::{self, Certainty, Enumerated, EnumerationOptions, Observer, Progress, SeedEnd};
 
 /// If the tests take this long on average, with their attempts, a script of plain requests gets further.
 const SLOW_TEST: Duration = Duration::from_secs(2);

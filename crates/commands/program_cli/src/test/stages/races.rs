@@ -1,9 +1,5 @@
 //! Tells a race from a broken test. A run without faults has no delays, so one side of a race may win it every time.
 
-use super::case::SuiteCase;
-use super::events::OTHER_TIMINGS;
-use crate::test::disturbance::FailingPlan;
-use crate::test::results::runs_with;
 use std::cmp::Reverse;
 
 use seedstorm_application::spec::{Application, Role, Service};
@@ -11,19 +7,22 @@ use seedstorm_base::distribution::Distribution;
 use seedstorm_base::rng::Seed;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_campaign::campaign::ScenarioResults;
+use seedstorm_cli::pipeline::case::Pipeline;
 use seedstorm_cli::pipeline::inspector::Known;
 use seedstorm_cli::pipeline::run_request::RunRequest;
+use seedstorm_cli::terminal::error::CliError;
+use seedstorm_cli::terminal::events::Event;
 use seedstorm_kernel::runner::RunOptions;
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_kernel::sim::Outcome;
-use seedstorm_model::fault::FaultPlan;
 use seedstorm_model::fault::links::{Links, Shape};
-use seedstorm_model::fault::{Fault, FaultEntry, Target};
+use seedstorm_model::fault::{Fault, FaultEntry, FaultPlan, Target};
 use seedstorm_model::orchestrator::AssertionKind;
 
-use seedstorm_cli::pipeline::case::Pipeline;
-use seedstorm_cli::terminal::error::CliError;
-use seedstorm_cli::terminal::events::Event;
+use super::case::SuiteCase;
+use super::events::OTHER_TIMINGS;
+use crate::test::disturbance::FailingPlan;
+use crate::test::results::runs_with;
 
 /// How many services are slowed down, each in one run, and by how much each of their packets is.
 const MOST_SLOWED: usize = 5;

@@ -2,27 +2,26 @@
 
 use std::time::{Duration, Instant};
 
-use super::case::SuiteCase;
-use super::events::WITHOUT_FAULTS;
-use super::races::{find_races, run_plan};
-use crate::test::disturbance::{self, FailingPlan};
-use crate::test::results::SuiteResults;
-use crate::test::results::runs_with;
 use seedstorm_application::large_suite::{Extent, is_large_suite};
 use seedstorm_application::stored;
 use seedstorm_base::rng::Seed;
 use seedstorm_campaign::campaign::ScenarioResults;
 use seedstorm_campaign::campaign::suite::{Disturbance, failures_of};
+use seedstorm_cli::pipeline::case::Pipeline;
 use seedstorm_cli::pipeline::inspector::Known;
+use seedstorm_cli::pipeline::reproducer_file::reproducer_of;
+use seedstorm_cli::terminal::error::CliError;
+use seedstorm_cli::terminal::events::Event;
 use seedstorm_diagnosis::selection::select_test;
 use seedstorm_kernel::scenario::{Reproducer, Scenario};
 use seedstorm_kernel::sim::{Failure, Outcome};
 
+use super::case::SuiteCase;
+use super::events::WITHOUT_FAULTS;
+use super::races::{find_races, run_plan};
+use crate::test::disturbance::{self, FailingPlan};
 use crate::test::report::disturbance::{SEED_ONLY, sentence};
-use seedstorm_cli::pipeline::case::Pipeline;
-use seedstorm_cli::pipeline::reproducer_file::reproducer_of;
-use seedstorm_cli::terminal::error::CliError;
-use seedstorm_cli::terminal::events::Event;
+use crate::test::results::{SuiteResults, runs_with};
 
 /// A test that has failed with every seed counts as broken if it also fails in this many runs without faults.
 const RUNS_WITHOUT_FAULTS: u64 = 3;

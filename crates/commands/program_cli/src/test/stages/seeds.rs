@@ -1,5 +1,11 @@
 //! The seeds of a suite. The first few run during the search, when its planner asks for them.
 
+use std::num::NonZeroUsize;
+use std::ops::Range;
+use std::sync::atomic::AtomicBool;
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::Duration;
+
 use seedstorm_application::large_suite::{Extent, LargeSuite};
 use seedstorm_base::rng::Seed;
 use seedstorm_campaign::campaign::{
@@ -9,13 +15,7 @@ use seedstorm_cli::pipeline::campaign::Campaign;
 use seedstorm_cli::pipeline::case::Pipeline;
 use seedstorm_cli::pipeline::seeds::Seeds;
 use seedstorm_kernel::activity;
-use seedstorm_oracle::results::CallResults;
-use seedstorm_oracle::results::Gap;
-use std::num::NonZeroUsize;
-use std::ops::Range;
-use std::sync::atomic::AtomicBool;
-use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
-use std::time::Duration;
+use seedstorm_oracle::results::{CallResults, Gap};
 
 use super::events::{SuiteEvent, SuiteListener};
 use super::suite::{FIRST_SEEDS, Suite};

@@ -1,10 +1,11 @@
 //! What `test` asks of the stages, besides a campaign.
 
+use std::path::PathBuf;
+
 use seedstorm_application::cache;
 use seedstorm_kernel::runner::Runner;
 use seedstorm_kernel::scenario::{Scenario, ScenarioError};
 use seedstorm_model::fault::FaultPlan;
-use std::path::PathBuf;
 
 use crate::accept::AcceptEntry;
 use crate::test::calls::{self, Enumerated, EnumerationOptions};

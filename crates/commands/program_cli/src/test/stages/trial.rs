@@ -1,9 +1,5 @@
 //! The trial run of a suite, which completes its scenario.
 
-use super::events::SuiteEvent;
-use super::events::SuiteListener;
-use super::events::TRIAL_RUN;
-use super::suite::{Suite, SuiteFaults};
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -13,14 +9,16 @@ use seedstorm_application::settings::FaultLevel;
 use seedstorm_application::stored::set_fault_level;
 use seedstorm_base::rng::Seed;
 use seedstorm_campaign::campaign::Job;
-use seedstorm_kernel::activity::{self, EndedTests};
-use seedstorm_kernel::scenario::{Scenario, ScenarioError};
-
 use seedstorm_cli::pipeline::budget::TimeLimit;
 use seedstorm_cli::pipeline::campaign::Campaign;
 use seedstorm_cli::terminal::error::CliError;
 use seedstorm_cli::terminal::events::Event;
 use seedstorm_cli::terminal::stop_timer::StopTimer;
+use seedstorm_kernel::activity::{self, EndedTests};
+use seedstorm_kernel::scenario::{Scenario, ScenarioError};
+
+use super::events::{SuiteEvent, SuiteListener, TRIAL_RUN};
+use super::suite::{Suite, SuiteFaults};
 
 /// If a suite does not fit into the default time, its seeds run one in this many of the tests that have.
 const SEEDS_RUN_ONE_IN: usize = 5;

@@ -22,7 +22,6 @@ use crate::sweep::prepared::related_to;
 use crate::sweep::results::Results;
 use crate::sweep::sample::{AVAILABILITY, UPTIME, VIOLATIONS, metric_of};
 
-
 /// Maximum number of lines in a chart. More cannot be told apart, and are drawn as a heat map.
 const SERIES_MAX: usize = 8;
 

@@ -1,0 +1,66 @@
+//! The options of `cluster`.
+
+use std::path::PathBuf;
+
+use seedstorm_campaign::runner::Runner;
+use seedstorm_cli::options::gate_options::GateOptions;
+
+/// {programs} Test a replicated store, from the start lines of its nodes
+///
+/// Each line of the Procfile runs unchanged, on a machine with its own disk and its own copy of the directory. All
+/// share localhost. Clients write and read keys while nodes are partitioned, paused and killed, and lose power. The
+/// command runs for at most two minutes, unless --seeds or --for is given. The exit codes are those of `gate`.
+///
+/// A request that begins with a method and a path is sent by HTTP, and one that begins with another word in capitals by
+/// the Redis protocol. Anything else is a command, in which {port} and {host} name a node. seedstorm learns the answers
+/// in a trial run.
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct Args {
+    /// A Procfile with a line such as `node0: ./store --port 7000` for each node, or a Compose file
+    #[arg(value_name = "FILE", default_value = "Procfile")]
+    pub(super) file: PathBuf,
+    /// The port on which each node serves clients, in the order of the Procfile. Without it, the command lists the
+    /// ports on which the nodes listen
+    #[arg(long, alias = "port", value_name = "PORT,…", value_delimiter = ',', value_parser = clap::value_parser!(u16).range(1..))]
+    pub(super) ports: Vec<u16>,
+    /// The request that sets {key} to {value}
+    #[arg(long, value_name = "REQUEST", requires = "get")]
+    pub(super) put: Option<String>,
+    /// The request that reads {key}
+    #[arg(long, value_name = "REQUEST", requires = "put")]
+    pub(super) get: Option<String>,
+    /// The request that sets {key} to {new} if its value is {old}
+    #[arg(long, value_name = "REQUEST", requires = "put")]
+    pub(super) cas: Option<String>,
+    /// What the store promises. `durable` allows stale reads, and checks only that no acknowledged write is lost
+    #[arg(long, value_parser = ["linearizable", "durable"], default_value = "linearizable")]
+    pub(super) promise: String,
+    /// A command that initialises or joins the nodes. It runs once, on the node with the first port, when the nodes
+    /// listen; can be repeated
+    #[arg(long, value_name = "COMMAND")]
+    pub(super) setup: Vec<String>,
+    /// Start all nodes at once. By default, each waits until the one before it listens
+    #[arg(long)]
+    pub(super) start_together: bool,
+    /// Leave out power failures, for a store that does not sync its files
+    #[arg(long)]
+    pub(super) no_power_failures: bool,
+    /// Leave out kills and power failures, for a store that keeps its data only in memory
+    #[arg(long)]
+    pub(super) no_restarts: bool,
+    /// Print the scenario after the trial run, for `gate` and `sweep`, and run no seed
+    #[arg(long, conflicts_with_all = ["set", "level", "json"])]
+    pub(super) print: bool,
+    #[command(flatten, next_help_heading = "Options of `gate`")]
+    pub(crate) options: GateOptions,
+}
+
+const EXAMPLES: &str = r#"Examples:
+  seedstorm cluster Procfile --ports 7000,7001,7002 \
+    --put 'POST /kv/{key} {"value": "{value}"}' --get 'GET /kv/{key}'
+  seedstorm cluster Procfile --ports 7000,7001,7002 --put 'SET {key} {value}' --get 'GET {key}'
+  seedstorm cluster Procfile --ports 7000,7001,7002 \
+    --put './ctl --port {port} put {key} {value}' --get './ctl --port {port} get {key}'
+
+`seedstorm guide cluster` has a tutorial."#;

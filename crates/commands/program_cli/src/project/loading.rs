@@ -1,0 +1,63 @@
+//! Loads a Compose file, or a scenario as it is written.
+
+use std::path::Path;
+
+use seedstorm_application::settings::ComposeOrigin;
+use seedstorm_application::spec::PROTOCOL;
+use seedstorm_application::stored::{add_project, find_project, include_files};
+use seedstorm_base::atomic_file::parent_directory;
+use seedstorm_base::json;
+use seedstorm_campaign::formats::{is_yaml, parse_yaml};
+use seedstorm_kernel::scenario::{Document, ScenarioError};
+use serde_json::Value;
+
+use super::translation::{
+    load_compose_only, named_project, read_secrets, relative_path, selecting, translated, without_errors,
+};
+use super::{named_links, suite};
+
+/// Loads the YAML text of a scenario that is stored nowhere, as if it were in the working directory. Its shrunk
+/// scenarios cannot refer to it, so they copy its Compose project.
+pub(crate) fn load_text(text: &str) -> Result<Document, Vec<ScenarioError>> {
+    let path = Path::new("scenario.yaml");
+    let mut document = load_from(parse_yaml(path, text).map_err(|error| vec![error])?, path, &[])?;
+    document.value_mut()["params"].as_object_mut().and_then(|params| params.remove("compose"));
+    Ok(document)
+}
+
+/// Continues with the result of `read_scenario`.
+pub(super) fn load_from(own: Option<Document>, path: &Path, only: &[String]) -> Result<Document, Vec<ScenarioError>> {
+    let is_scenario = own.is_some();
+    let mut document = load_as_written(own, path, only)?;
+    if document.value()["protocol"] == PROTOCOL {
+        named_links::resolve_names(document.value_mut()).map_err(|error| vec![document.add_place(error)])?;
+    }
+    if document.origin().is_some_and(|origin| origin.is_compose) && (is_scenario || !only.is_empty()) {
+        let params = &mut document.value_mut()["params"];
+        let project = Path::new(params["project"].as_str().unwrap_or("."));
+        let mut origin: ComposeOrigin = json::from_value(&params["compose"]).unwrap_or_default();
+        origin.scenario = is_scenario.then(|| relative_path(project, path).display().to_string());
+        origin.only = only.to_vec();
+        params["compose"] = json::to_value(&origin);
+    }
+    include_files(document, parent_directory(path)).map_err(|error| vec![error])
+}
+
+fn load_as_written(own: Option<Document>, path: &Path, only: &[String]) -> Result<Document, Vec<ScenarioError>> {
+    let Some(mut own) = own else {
+        let (document, translation) = load_compose_only(path, only)?;
+        return without_errors(document, &translation, None);
+    };
+    if own.value().get("compose").is_none() {
+        add_project(&mut own, path, is_yaml(path));
+        let found = own.value_mut().get_mut("params").and_then(Value::as_object_mut).map(|it| find_project(it, path));
+        found.transpose().map_err(|error| vec![own.add_place(error)])?;
+        read_secrets(own.value()).map_err(|all| all.into_iter().map(|it| own.add_place(it)).collect::<Vec<_>>())?;
+        suite::restore_json(own.value_mut()).map_err(|error| vec![own.add_place(error)])?;
+        return Ok(own);
+    }
+    let (files, mut settings) = named_project(&own, path)?;
+    settings.extend(selecting(only));
+    let (document, translation) = translated(path, &files, &settings, Some(&own))?;
+    without_errors(document, &translation, Some(&own))
+}
