@@ -81,7 +81,7 @@ impl From<c_int> for Failure {
 pub type Answer<T> = Result<T, Failure>;
 
 /// The sockets of a node.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub struct Sockets {
     me: NodeId,
     /// Number of nodes in the run.
@@ -155,34 +155,7 @@ impl Sockets {
     /// Those of node `me`, which has none yet, in a run with this number of nodes.
     #[must_use]
     pub fn new(me: NodeId, nodes: u32) -> Self {
-        Self {
-            me,
-            nodes,
-            now: 0,
-            sent: Vec::new(),
-            sockets: BTreeMap::new(),
-            connections: BTreeMap::new(),
-            streams: BTreeMap::new(),
-            touched: Vec::new(),
-            hosts: None,
-            stopped_hosts: None,
-            lookups: None,
-            late_answers: Vec::new(),
-            has_bad_lookup: false,
-            loopback: Loopback::default(),
-            misses: Misses::default(),
-            moves: Moves::default(),
-            topology: Arc::default(),
-            bound_ports: BoundPorts::default(),
-            is_frozen: false,
-            held_ports: HeldPorts::default(),
-            has_served: false,
-            requesters: Vec::new(),
-            changed: VecDeque::new(),
-            arrivals: VecDeque::new(),
-            next_port: EPHEMERAL_PORTS.start,
-            has_news: false,
-        }
+        Self { me, nodes, next_port: EPHEMERAL_PORTS.start, ..Self::default() }
     }
 
     // What the network brings.

@@ -67,8 +67,9 @@ pub(crate) struct QueuePlace {
 }
 
 /// What two ends have between them.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Channel {
+    #[default]
     Pipe,
     /// Unix sockets of this type.
     Sockets(i32),
@@ -109,7 +110,7 @@ pub(crate) struct Identity {
 }
 
 /// One end of a pipe, or a Unix socket. What arrives is in `inbox`.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Pipe {
     pub(crate) channel: Channel,
     /// `None` if it is a socket without a connection.
@@ -139,23 +140,7 @@ pub(crate) struct Pipe {
 
 impl Pipe {
     pub(crate) fn new(channel: Channel, peer: Option<usize>) -> Self {
-        Self {
-            channel,
-            peer,
-            inbox: VecDeque::new(),
-            parcels: VecDeque::new(),
-            capacity: PIPE,
-            can_write: true,
-            has_end: false,
-            own: Identity::default(),
-            other: Identity::default(),
-            is_accepted: false,
-            awaits_accept: false,
-            file: None,
-            backlog: None,
-            timeouts: [0; 2],
-            options: Vec::new(),
-        }
+        Self { channel, peer, capacity: PIPE, can_write: true, ..Self::default() }
     }
 
     /// The type of the Unix socket, unless it is a pipe.

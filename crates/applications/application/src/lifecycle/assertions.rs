@@ -28,7 +28,7 @@ struct Metric {
     count: u64,
 }
 
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(super) struct Reports {
     names: NodeNames,
     seed: Seed,
@@ -51,11 +51,7 @@ impl Reports {
             names: application.names(),
             seed,
             assertions: tests.map(|test| (test.name, Assertion::new(AssertionKind::Test, String::new()))).collect(),
-            reported: None,
-            with_sdk: BTreeSet::new(),
-            with_catalog: BTreeSet::new(),
-            metrics: BTreeMap::new(),
-            malformed: None,
+            ..Self::default()
         }
     }
 

@@ -21,7 +21,7 @@ use crate::spec::{Application, Role, Service};
 /// How many similar calls a warning names.
 const MOST_SUGGESTED: usize = 3;
 
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(super) struct Requests {
     /// Only runs that await, hold or break calls have one.
     pub(super) proxy: Option<Proxy>,
@@ -69,11 +69,8 @@ impl Requests {
         let has_steps = application.shared_settings().stepping.is_some();
         let mut requests = Self {
             proxy: (has_steps || plan.timeline.iter().any(waits_for_calls)).then(|| new_proxy(application)),
-            faults_stopped: None,
-            has_tied_fault: false,
             plan_seed: plan.seeds.plan,
-            deferred: Vec::new(),
-            released: Vec::new(),
+            ..Self::default()
         };
         for (index, entry) in (0..).zip(&plan.timeline) {
             requests.add_fault(application, index, entry);

@@ -20,7 +20,7 @@ const ELECTION: Span = Span::secs(3);
 /// How much longer than in the trial run the boot may take under another seed without delaying the faults.
 const MARGIN: Span = Span::secs(1);
 
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(super) struct WarmUp {
     servers: Vec<Service>,
     clients: Vec<NodeId>,
@@ -47,12 +47,7 @@ impl WarmUp {
             servers: servers.map(|node| application.service(node).clone()).collect(),
             clients: clients.map(|service| service.node).collect(),
             has_setup: application.tests().any(|test| test.when == When::First),
-            waits_since: None,
-            listens_since: None,
-            is_tried: false,
-            successes: Vec::new(),
-            problem: None,
-            failed_at: None,
+            ..Self::default()
         })
     }
 

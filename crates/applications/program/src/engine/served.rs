@@ -41,7 +41,7 @@ enum Idle {
 }
 
 /// Each server answers some request successfully. Unless a scenario names this property, it only warns.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(crate) struct AllServersServe {
     count: usize,
     servers: BTreeMap<NodeId, Server>,
@@ -100,15 +100,7 @@ impl Property<Node> for AllServersServe {
     const OPTIONAL: bool = true;
 
     fn new(config: &Config, layout: &ClusterLayout) -> Self {
-        Self {
-            count: config.settings.server_nodes(layout).len(),
-            servers: BTreeMap::new(),
-            counted: BTreeMap::new(),
-            operations: BTreeMap::new(),
-            partitions: 0,
-            unavailable: Vec::new(),
-            last_disturbed: Time::ZERO,
-        }
+        Self { count: config.settings.server_nodes(layout).len(), ..Self::default() }
     }
 
     fn on_turn(&mut self, at: EventContext, view: NodeView<'_, Node>) -> Evaluation {

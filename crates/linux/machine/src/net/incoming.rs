@@ -8,7 +8,7 @@ use super::segment::{Bytes, Progress};
 /// How long an acknowledgement waits for data to go with, in nanoseconds.
 const ACK_DELAY: u64 = 40_000_000;
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Incoming {
     /// The payload of a full packet.
     mss: usize,
@@ -39,23 +39,7 @@ pub(super) struct Incoming {
 impl Incoming {
     /// The first segment will have this number.
     pub(super) fn new(next: u32, capacity: usize, mss: usize) -> Self {
-        Self {
-            mss,
-            is_interactive: false,
-            data_at: None,
-            ack_at: None,
-            unacknowledged: 0,
-            next,
-            early: BTreeMap::new(),
-            unread: VecDeque::new(),
-            read_from: 0,
-            held: 0,
-            capacity,
-            has_ended: false,
-            owes_answer: false,
-            told_room: capacity,
-            echo: 0,
-        }
+        Self { mss, next, capacity, told_room: capacity, ..Self::default() }
     }
 
     /// Whether this segment has arrived before.

@@ -61,7 +61,7 @@ pub(super) struct Coalescing {
     pub(super) more: bool,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Outgoing {
     /// The payload of a full packet, and bits that vary the sizes of segments.
     mss: usize,
@@ -102,27 +102,7 @@ pub(super) fn stamp(now: u64) -> u32 {
 impl Outgoing {
     /// The first segment gets the number `first`.
     pub(super) fn new(first: u32, capacity: usize, (mss, pattern): (usize, u64)) -> Self {
-        Self {
-            mss,
-            pattern,
-            coalescing: Coalescing::default(),
-            after_partial: 0,
-            pushes: false,
-            lost_at: None,
-            sent: VecDeque::new(),
-            first,
-            sent_bytes: 0,
-            waiting: Vec::new(),
-            waits_from: 0,
-            owes_end: false,
-            capacity,
-            room: 0,
-            round_trip: RoundTrip::default(),
-            overdue_at: None,
-            wait: 0,
-            attempts: 0,
-            stuck_since: None,
-        }
+        Self { mss, pattern, first, capacity, ..Self::default() }
     }
 
     fn waiting_bytes(&self) -> usize {

@@ -93,7 +93,7 @@ impl Processes {
     }
 }
 
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(crate) struct Process {
     /// Its id for the real kernel.
     pub(crate) real: pid_t,
@@ -176,45 +176,14 @@ impl Process {
         Self {
             real,
             id,
-            parent: None,
-            parent_thread: 0,
-            ticket: 0,
             origin: index,
             group: id,
             session: id,
-            memory: 0,
-            descriptors: BTreeMap::new(),
-            threads: Vec::new(),
-            computes_long: false,
-            signals: Signals::new(),
-            pending: Pending::default(),
-            is_stopped: false,
-            job_status: None,
-            abandoned: Vec::new(),
-            processor_time: 0,
-            children_time: 0,
-            processor_alarms: Default::default(),
-            next_tick: 0,
-            limits: BTreeMap::new(),
             working_directory: "/root".to_owned(),
             umask: UMASK,
             program,
-            executable: String::new(),
-            strings: [0; 3],
-            auxiliary: Rc::default(),
-            loader: 0..0,
-            next_large: 0,
-            owner: [0; 2],
             started_at,
-            is_subreaper: false,
-            has_no_new_privileges: false,
-            has_filter: false,
-            is_probe: false,
-            alarm: Alarm::default(),
-            timers: BTreeMap::new(),
-            views: Vec::new(),
-            ended: None,
-            is_reaped: false,
+            ..Self::default()
         }
     }
 
@@ -292,12 +261,14 @@ pub(crate) struct Signals {
     pub(crate) on_parent_death: i32,
 }
 
-impl Signals {
-    const IGNORE: u64 = libc::SIG_IGN as u64;
-
-    fn new() -> Self {
+impl Default for Signals {
+    fn default() -> Self {
         Self { handlers: [0; SIGNALS], flags: [0; SIGNALS], on_parent_death: 0 }
     }
+}
+
+impl Signals {
+    const IGNORE: u64 = libc::SIG_IGN as u64;
 
     pub(crate) fn action(&self, signal: i32) -> Action {
         match (self.handlers[signal as usize], signal) {
