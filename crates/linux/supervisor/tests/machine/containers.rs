@@ -5,8 +5,8 @@ use std::{env, fs, process};
 
 use seedstorm_supervisor::Machine;
 
-use crate::compiled;
 use crate::world::{Alone, command, finish, start};
+use crate::{Compiled, compiled};
 
 /// Names the directory of the programs, when the test runs itself under a filter.
 const FOLDER: &str = "SEEDSTORM_TEST_CONTAINED";
@@ -46,10 +46,7 @@ fn a_restricted_host_gives_the_same_runs_or_an_error() {
         let (Ok(text) | Err(text)) = describe_runs(Path::new(&folder), continue_in_copy);
         return fs::write("runs", text).unwrap();
     }
-    let folder = tempfile::tempdir().unwrap();
-    if compiled("container", folder.path()).is_none() {
-        return;
-    }
+    let Some(Compiled { folder, .. }) = compiled("container") else { return };
     for kind in KINDS {
         assert!(compile_with(kind, "addresses", &folder.path().join(kind)));
     }

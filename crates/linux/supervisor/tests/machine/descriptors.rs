@@ -8,9 +8,8 @@ use crate::{compare, compiled};
 /// Compares a program with the real kernel, and checks that the syscall buffer and snapshots do not change its run.
 fn compare_with_shortcuts(name: &str) {
     compare(name);
-    let folder = tempfile::tempdir().unwrap();
-    let Some(program) = compiled(name, folder.path()) else { return };
-    let command = command(&[program.to_str().unwrap()]);
+    let Some(program) = compiled(name) else { return };
+    let command = command(&[program.path()]);
     let mut plain = start(&command, 2).unwrap();
     plain.stop_at_each_call();
     let copied = finish(&mut start(&command, 2).unwrap(), |machine| {

@@ -12,20 +12,19 @@ use crate::world::{command, run, try_run};
 
 #[test]
 fn programs_see_one_processor_and_one_layout_of_memory() {
-    let folder = tempfile::tempdir().unwrap();
-    let Some(program) = compiled("processor", folder.path()) else { return };
+    let Some(program) = compiled("processor") else { return };
     for (cpu, avx2) in [(Cpu::V2, 0), (Cpu::V3, 1)] {
         let on_it = |words: &[&str]| try_run(&Command { cpu, ..command(words) }, 1).unwrap().printed;
         let name = cpu.name();
         let expected = format!(
             "seedstorm {name}\nsse4.2 1 avx2 {avx2} avx512f 0\nf a2 90a20f90\n550000040000 0 4096\nlarge 5540\n"
         );
-        assert_eq!(on_it(&[program.to_str().unwrap()]), expected);
+        assert_eq!(on_it(&[program.path()]), expected);
         // The copy is on the simulated disk.
         let copied = Command {
-            read_only: vec![program.display().to_string()],
+            read_only: vec![program.path().to_owned()],
             cpu,
-            ..command(&["sh", "-c", "cp $0 /tmp/a; /tmp/a", program.to_str().unwrap()])
+            ..command(&["sh", "-c", "cp $0 /tmp/a; /tmp/a", program.path()])
         };
         assert_eq!(try_run(&copied, 1).unwrap().printed, expected);
         let info = on_it(&["cat", "/proc/cpuinfo"]);

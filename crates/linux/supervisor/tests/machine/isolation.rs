@@ -23,19 +23,19 @@ fn a_machine_changes_only_its_own_copy_of_installed_files() {
 /// Every system call, as root, with arguments that include a marker file and the id of a process of the host.
 #[test]
 fn no_call_panics_or_reaches_the_host() {
-    let folder = tempfile::tempdir().unwrap();
-    let Some(program) = compiled("fuzz", folder.path()) else { return };
-    let marker = folder.path().join("marker").to_str().unwrap().to_owned();
+    let Some(program) = compiled("fuzz") else { return };
+    let folder = program.folder.path();
+    let marker = folder.join("marker").to_str().unwrap().to_owned();
     fs::write(&marker, "marker").unwrap();
     let state = || {
         let status = fs::metadata(&marker).unwrap();
-        (fs::read(&marker).unwrap(), status.ctime_nsec(), status.mode(), fs::read_dir(folder.path()).unwrap().count())
+        (fs::read(&marker).unwrap(), status.ctime_nsec(), status.mode(), fs::read_dir(folder).unwrap().count())
     };
     let (before, mut bystander) = (state(), process::Command::new("sleep").arg("999").spawn().unwrap());
     let seeds = std::env::var("SEEDSTORM_TEST_SCALE").map_or(2, |_| 20);
     let printed: Vec<_> = (0..seeds)
         .map(|seed| {
-            let words = [program.to_str().unwrap(), &seed.to_string(), &marker, &bystander.id().to_string()];
+            let words = [program.path(), &seed.to_string(), &marker, &bystander.id().to_string()];
             let command = Command { read_only: vec![marker.clone()], user: Some([0, 0]), ..command(&words) };
             let mut machine = start(&command, 1).unwrap();
             machine.world.unsupported = Some(Vec::new());

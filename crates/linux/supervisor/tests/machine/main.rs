@@ -19,26 +19,40 @@ mod world;
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process;
 
 use require::{require, require_that};
 use seedstorm_supervisor::Command;
+use tempfile::TempDir;
 use world::{command, finish, run, start, try_run};
 
+/// A program in a temporary folder.
+struct Compiled {
+    folder: TempDir,
+    path: String,
+}
+
+impl Compiled {
+    fn path(&self) -> &str {
+        &self.path
+    }
+}
+
 /// Compiles a program of `tests/programs`. Returns `None`, and says so, if there is no compiler.
-fn compiled(name: &str, folder: &Path) -> Option<PathBuf> {
+fn compiled(name: &str) -> Option<Compiled> {
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/programs").join(name).with_extension("c");
-    let program = folder.join(name);
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join(name).to_str().unwrap().to_owned();
     let (compiler, standard, source) =
         if source.exists() { ("cc", "-std=gnu11", source) } else { ("c++", "-std=c++11", source.with_extension("cc")) };
     if !require(compiler) {
         return None;
     }
     let mut compiler = process::Command::new(compiler);
-    compiler.args([standard, "-O1", "-Wall", "-Werror", "-pthread", "-o"]).arg(&program).arg(source);
+    compiler.args([standard, "-O1", "-Wall", "-Werror", "-pthread", "-o"]).arg(&path).arg(source);
     assert!(compiler.status().unwrap().success(), "{name} can be compiled");
-    Some(program)
+    Some(Compiled { folder, path })
 }
 
 #[test]
@@ -73,9 +87,8 @@ fn a_program_finds_its_own_file_and_the_systems_folders() {
 
 #[test]
 fn a_signal_ends_a_program_with_all_its_threads() {
-    let folder = tempfile::tempdir().unwrap();
-    let Some(program) = compiled("aborts", folder.path()) else { return };
-    for arguments in [&[program.to_str().unwrap()][..], &[program.to_str().unwrap(), "other"]] {
+    let Some(program) = compiled("aborts") else { return };
+    for arguments in [&[program.path()][..], &[program.path(), "other"]] {
         assert_eq!(run(arguments, 1).ended, "crashed with SIGABRT");
     }
 }
@@ -92,13 +105,12 @@ fn compare(name: &str) {
 }
 
 fn compare_as(user: Option<[u32; 2]>, name: &str) {
-    let folder = tempfile::tempdir().unwrap();
-    let Some(program) = compiled(name, folder.path()) else { return };
-    let path = program.to_str().unwrap();
+    let Some(program) = compiled(name) else { return };
+    let path = program.path();
     // Another user must be able to execute it.
-    fs::set_permissions(folder.path(), fs::Permissions::from_mode(0o755)).unwrap();
+    fs::set_permissions(program.folder.path(), fs::Permissions::from_mode(0o755)).unwrap();
     let ran = try_run(&Command { user, ..command(&[path]) }, 1).unwrap();
-    let real = process::Command::new(&program).current_dir(folder.path()).output().unwrap();
+    let real = process::Command::new(program.path()).current_dir(program.folder.path()).output().unwrap();
     let real = String::from_utf8(real.stdout).unwrap();
     let (real, simulated): (Vec<&str>, Vec<&str>) = (real.lines().collect(), ran.printed.lines().collect());
     assert!(real.len() > 50, "{real:#?}");
@@ -173,9 +185,8 @@ fn users_and_capabilities_are_those_of_the_real_kernel() {
 
 #[test]
 fn a_machine_has_addresses_of_version_6() {
-    let folder = tempfile::tempdir().unwrap();
-    let Some(program) = compiled("unix", folder.path()) else { return };
-    let ran = run(&[program.to_str().unwrap(), "version 6"], 1);
+    let Some(program) = compiled("unix") else { return };
+    let ran = run(&[program.path(), "version 6"], 1);
     let lines: Vec<&str> = ran.printed.lines().skip(1).collect();
     assert_eq!(
         lines,
@@ -185,8 +196,7 @@ fn a_machine_has_addresses_of_version_6() {
 
 #[test]
 fn what_is_not_known_is_named_and_gets_an_error_or_ends_the_run() {
-    let folder = tempfile::tempdir().unwrap();
-    let Some(program) = compiled("unknown", folder.path()) else { return };
+    let Some(program) = compiled("unknown") else { return };
     for (argument, what, errno) in [
         ("call", "the system call acct", libc::ENOSYS),
         ("option", "the socket option 29 of level 1", libc::ENOPROTOOPT),
@@ -194,7 +204,7 @@ fn what_is_not_known_is_named_and_gets_an_error_or_ends_the_run() {
         ("ioctl", "the request 0x7777 of ioctl", libc::ENOTTY),
         ("path", "the file /proc/interrupts", libc::ENOENT),
     ] {
-        let command = command(&[program.to_str().unwrap(), argument]);
+        let command = command(&[program.path(), argument]);
         let mut machine = start(&command, 1).unwrap();
         machine.world.unsupported = Some(Vec::new());
         assert_eq!(finish(&mut machine, |_| ()).unwrap().ended, format!("exited with code {errno}"));
@@ -206,18 +216,16 @@ fn what_is_not_known_is_named_and_gets_an_error_or_ends_the_run() {
 
 #[test]
 fn a_long_loop_that_reads_a_clock_is_not_interrupted() {
-    let folder = tempfile::tempdir().unwrap();
-    let Some(program) = compiled("measures", folder.path()) else { return };
+    let Some(program) = compiled("measures") else { return };
     // Three million readings of 1,024 ns, of which each 256th is a system call of 500 ns.
-    assert_eq!(run(&[program.to_str().unwrap()], 1).printed, "3065859768\n");
+    assert_eq!(run(&[program.path()], 1).printed, "3065859768\n");
 }
 
 #[test]
 fn a_flood_or_an_endless_loop_ends_the_run() {
-    let folder = tempfile::tempdir().unwrap();
-    let Some(polls) = compiled("polls", folder.path()) else { return };
+    let Some(polls) = compiled("polls") else { return };
     for (words, what) in
-        [(&["yes"][..], "yes has printed more than 64 MiB"), (&[polls.to_str().unwrap()], "polls is busy-looping")]
+        [(&["yes"][..], "yes has printed more than 64 MiB"), (&[polls.path()], "polls is busy-looping")]
     {
         let why = try_run(&command(words), 1).unwrap_err();
         assert!(why.starts_with(what), "{why}");
@@ -252,9 +260,8 @@ fn a_program_sees_its_libraries_and_what_is_named() {
 /// Clocks, chance, addresses, ids, and the order of threads and processes.
 #[test]
 fn a_seed_decides_everything() {
-    let folder = tempfile::tempdir().unwrap();
-    let Some(program) = compiled("chance", folder.path()) else { return };
-    let path = program.to_str().unwrap();
+    let Some(program) = compiled("chance") else { return };
+    let path = program.path();
     let first = run(&[path], 1);
     assert_eq!(first.ended, "exited with code 0", "{first:?}");
     assert_eq!(run(&[path], 1), first);
@@ -264,9 +271,8 @@ fn a_seed_decides_everything() {
 
 #[test]
 fn a_seed_decides_the_random_device_of_cpp() {
-    let folder = tempfile::tempdir().unwrap();
-    let Some(program) = compiled("draws", folder.path()) else { return };
-    let [first, again, other] = [1, 1, 2].map(|seed| run(&[program.to_str().unwrap()], seed));
+    let Some(program) = compiled("draws") else { return };
+    let [first, again, other] = [1, 1, 2].map(|seed| run(&[program.path()], seed));
     assert_eq!(first, again);
     assert_ne!(first.printed, other.printed);
 }
@@ -286,9 +292,8 @@ fn openssl_does_not_see_the_chance_of_the_processor() {
 /// No system call is inside the race.
 #[test]
 fn races_between_system_calls_show_under_some_seeds() {
-    let folder = tempfile::tempdir().unwrap();
-    let Some(program) = compiled("races", folder.path()) else { return };
-    let path = program.to_str().unwrap();
+    let Some(program) = compiled("races") else { return };
+    let path = program.path();
     let lost = |seed: u64| run(&[path], seed).printed.trim().parse::<u32>().expect("a number");
     let found: Vec<u64> = (0..30).filter(|&seed| lost(seed) > 0).collect();
     assert!(found.len() > 3, "{found:?}");
@@ -298,19 +303,17 @@ fn races_between_system_calls_show_under_some_seeds() {
 
 #[test]
 fn a_thread_does_not_notice_that_it_is_stepped() {
-    let folder = tempfile::tempdir().unwrap();
-    let Some(program) = compiled("flags", folder.path()) else { return };
+    let Some(program) = compiled("flags") else { return };
     for seed in 0..10 {
-        assert_eq!(run(&[program.to_str().unwrap()], seed).printed, "0\n");
+        assert_eq!(run(&[program.path()], seed).printed, "0\n");
     }
 }
 
 /// When they are interrupted depends on real time, and must not matter.
 #[test]
 fn threads_that_wait_in_a_loop_are_recognised() {
-    let folder = tempfile::tempdir().unwrap();
-    let Some(program) = compiled("waits", folder.path()) else { return };
-    let path = program.to_str().unwrap();
+    let Some(program) = compiled("waits") else { return };
+    let path = program.path();
     for seed in 0..3 {
         let [first, second] = [(), ()].map(|()| run(&[path], seed));
         assert_eq!(first.printed, "40 turns, 0 left\n");
@@ -321,9 +324,8 @@ fn threads_that_wait_in_a_loop_are_recognised() {
 
 #[test]
 fn a_waiting_thread_may_count_its_rounds() {
-    let folder = tempfile::tempdir().unwrap();
-    let Some(program) = compiled("statistics", folder.path()) else { return };
-    let path = program.to_str().unwrap();
+    let Some(program) = compiled("statistics") else { return };
+    let path = program.path();
     let [first, second] = [(), ()].map(|()| run(&[path], 1));
     assert!(first.printed.starts_with("5 more steps than twice the 21990232"), "{first:?}");
     assert_eq!(first, second);
@@ -332,18 +334,16 @@ fn a_waiting_thread_may_count_its_rounds() {
 
 #[test]
 fn a_thread_that_reads_a_clock_lets_others_run() {
-    let folder = tempfile::tempdir().unwrap();
-    let Some(program) = compiled("counts", folder.path()) else { return };
-    let [first, second] = [(), ()].map(|()| run(&[program.to_str().unwrap()], 1));
+    let Some(program) = compiled("counts") else { return };
+    let [first, second] = [(), ()].map(|()| run(&[program.path()], 1));
     assert!(first.printed.ends_with(" rounds\n") && first.at < 5_000_000, "{first:?}");
     assert_eq!(first, second);
 }
 
 #[test]
 fn waiting_for_the_time_stamp_counter_takes_few_readings_and_delays_nobody() {
-    let folder = tempfile::tempdir().unwrap();
-    let Some(program) = compiled("stamps", folder.path()) else { return };
-    let path = program.to_str().unwrap();
+    let Some(program) = compiled("stamps") else { return };
+    let path = program.path();
     for words in [&[path][..], &[path, "yield"]] {
         let ended = run(words, 1);
         assert_eq!(ended, shortcuts::plain(&command(words), 1));
@@ -354,16 +354,14 @@ fn waiting_for_the_time_stamp_counter_takes_few_readings_and_delays_nobody() {
 
 #[test]
 fn stores_reach_a_file_for_as_long_as_any_process_maps_it() {
-    let folder = tempfile::tempdir().unwrap();
-    let Some(program) = compiled("unmaps", folder.path()) else { return };
-    assert_eq!(run(&[program.to_str().unwrap()], 1).printed, "abc\n");
+    let Some(program) = compiled("unmaps") else { return };
+    assert_eq!(run(&[program.path()], 1).printed, "abc\n");
 }
 
 #[test]
 fn computing_takes_no_virtual_time_and_has_a_limit_in_real_time() {
-    let folder = tempfile::tempdir().unwrap();
-    let Some(program) = compiled("computes", folder.path()) else { return };
-    let path = program.to_str().unwrap();
+    let Some(program) = compiled("computes") else { return };
+    let path = program.path();
     assert_eq!(run(&[path, "1000000000"], 1).printed, run(&[path, "1"], 1).printed);
     let mut machine = start(&command(&[path, "1000000000000000"]), 1).unwrap();
     machine.world.compute_limit = seedstorm_base::time::Span::ms(1);

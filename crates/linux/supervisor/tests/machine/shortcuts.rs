@@ -16,10 +16,9 @@ pub(crate) fn plain(command: &Command, seed: u64) -> Ran {
 
 /// Calls `check` with each of these programs.
 fn with_each(names: &[&str], check: impl Fn(&str, &Command)) {
-    let folder = tempfile::tempdir().unwrap();
     for name in names {
-        let Some(program) = compiled(name, folder.path()) else { return };
-        check(name, &command(&[program.to_str().unwrap()]));
+        let Some(program) = compiled(name) else { return };
+        check(name, &command(&[program.path()]));
     }
 }
 

@@ -10,11 +10,10 @@ use crate::world::{command, finish, start, try_run};
 /// Checks that a program prints what it prints on Linux, with several seeds. A run must also stay the same without the
 /// syscall buffer, and if the machine is replaced by a copy before its turns.
 fn compare(name: &str) {
-    let folder = tempfile::tempdir().unwrap();
-    let Some(program) = compiled(name, folder.path()) else { return };
-    let real = process::Command::new(&program).current_dir(folder.path()).output().unwrap();
+    let Some(program) = compiled(name) else { return };
+    let real = process::Command::new(program.path()).current_dir(program.folder.path()).output().unwrap();
     assert!(real.status.success(), "{real:?}");
-    let (expected, command) = (String::from_utf8(real.stdout).unwrap(), command(&[program.to_str().unwrap()]));
+    let (expected, command) = (String::from_utf8(real.stdout).unwrap(), command(&[program.path()]));
     for seed in 0..6 {
         let ran = try_run(&command, seed).unwrap();
         for (number, (simulated, real)) in ran.printed.lines().zip(expected.lines()).enumerate() {
@@ -42,9 +41,8 @@ fn mutexes_outlive_their_owners_and_waiters_keep_their_order() {
 
 #[test]
 fn a_file_shows_that_the_owner_of_its_mutex_was_killed() {
-    let folder = tempfile::tempdir().unwrap();
-    let Some(program) = compiled("mutexes", folder.path()) else { return };
-    let mut machine = start(&command(&[program.to_str().unwrap(), "file"]), 1).unwrap();
+    let Some(program) = compiled("mutexes") else { return };
+    let mut machine = start(&command(&[program.path(), "file"]), 1).unwrap();
     assert_eq!(machine.turn(0, Clocks { wall: 0, boot: 0 }), Ok(None));
     machine.abandon_all_mutexes();
     let files = machine.world.files();
@@ -74,9 +72,8 @@ fn timers_count_processor_time() {
 
 #[test]
 fn process_1_gets_its_stop_signal_in_sigtimedwait() {
-    let folder = tempfile::tempdir().unwrap();
-    let Some(program) = compiled("signals", folder.path()) else { return };
-    let (mut init, mut turns) = (command(&[program.to_str().unwrap(), "init"]), 0);
+    let Some(program) = compiled("signals") else { return };
+    let (mut init, mut turns) = (command(&[program.path(), "init"]), 0);
     init.container.lacks_init = true;
     let ran = finish(&mut start(&init, 1).unwrap(), |machine| {
         turns += 1;
