@@ -42,15 +42,7 @@ pub trait Judged {
 }
 
 impl Judgement {
-    /// Checks the settings under `workload`.
-    ///
-    /// # Errors
-    /// One of them is invalid.
-    pub fn new(params: &Params) -> Result<Self, ParamError> {
-        Self::with_confinement(params, None)
-    }
-
-    /// As [`new`](Self::new), for an engine that may be able to run a checker in a simulated machine.
+    /// Checks the settings under `workload`, for an engine that may be able to run a checker in a simulated machine.
     ///
     /// # Errors
     /// A setting is invalid.

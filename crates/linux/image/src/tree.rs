@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use seedstorm_machine::files::folder_of;
+use seedstorm_machine::files::{folder_of, joined};
 use seedstorm_machine::image::{EntryKind, Image, ImageEntry};
 
 use crate::layer::{Content, LayerEntry, MOST_PATH_BYTES, too_large};
@@ -19,10 +19,6 @@ pub(crate) struct Tree {
     own_bytes: usize,
     /// The paths of devices and named pipes, which are left out with their hard links.
     special: BTreeSet<String>,
-}
-
-fn joined(directory: &str, name: &str) -> String {
-    format!("{}/{name}", directory.trim_end_matches('/'))
 }
 
 impl Tree {

@@ -46,7 +46,7 @@ pub use path_text::{decode_path, encode_path};
 pub use preview::Observations;
 pub use resolve::{Found, Last, Mounted};
 pub use sync::LostPage;
-pub use tree::{Tree, Usage, exchanged, folder_of, is_in, renamed};
+pub use tree::{Tree, Usage, exchanged, folder_of, is_in, joined, renamed};
 
 /// The files of a node.
 #[derive(Clone, Default, PartialEq, Eq, Hash)]

@@ -20,6 +20,12 @@ pub fn is_in(path: &str, folder: &str) -> bool {
     path.strip_prefix(folder).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
+/// The path of a name in a folder.
+#[must_use]
+pub fn joined(folder: &str, name: &str) -> String {
+    format!("{}/{name}", folder.trim_end_matches('/'))
+}
+
 /// The folder that contains this path.
 #[must_use]
 pub fn folder_of(path: &str) -> &str {
@@ -173,15 +179,7 @@ impl Tree {
         })
     }
 
-    /// Checks that the default user has these rights for a file: any of `R_OK`, `W_OK` and `X_OK`.
-    ///
-    /// # Errors
-    /// `EACCES` if one is missing.
-    pub fn allow(&self, file: FileId, rights: c_int) -> Result<(), c_int> {
-        self.allow_as(&User::default(), file, rights)
-    }
-
-    /// The same for any user.
+    /// Checks that a user has these rights for a file: any of `R_OK`, `W_OK` and `X_OK`.
     ///
     /// # Errors
     /// `EACCES` if a right is missing.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use seedstorm_base::rng::content_hash;
-use seedstorm_machine::files::{FileKind, inode_of_path};
+use seedstorm_machine::files::{FileKind, inode_of_path, joined};
 
 use super::paths::{DEVICES, Node, is_of_kernel};
 use super::{CallResult, procfs, value};
@@ -12,10 +12,6 @@ use crate::machine::Machine;
 use crate::object::Kind;
 use crate::root::Entry;
 use crate::world::{Draw, World};
-
-fn joined(directory: &str, name: &str) -> String {
-    format!("{}/{name}", directory.trim_end_matches('/'))
-}
 
 impl<W: World> Machine<W> {
     /// The names in a directory, from both layers and in sorted order, each with its type.
