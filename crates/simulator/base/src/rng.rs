@@ -339,17 +339,6 @@ impl<'de> Deserialize<'de> for Digest {
     }
 }
 
-#[cfg(feature = "schema")]
-impl schemars::JsonSchema for Digest {
-    fn schema_name() -> Cow<'static, str> {
-        "Digest".into()
-    }
-
-    fn json_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
-        schemars::json_schema!({ "description": "128 bits in hexadecimal.", "type": "string", "pattern": "^[0-9a-f]{32}$" })
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -198,12 +198,6 @@ impl<M: StateMachine> Process for MultiPaxos<M> {
 }
 
 impl<M: StateMachine> MultiPaxos<M> {
-    /// The promised ballot: the node takes part in no lower one.
-    #[must_use]
-    pub fn promised(&self) -> Ballot {
-        self.promised
-    }
-
     /// The commands that it has accepted, including those that are not on its disk yet.
     #[must_use]
     pub fn log(&self) -> &Log<M::Op> {

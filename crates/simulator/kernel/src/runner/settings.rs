@@ -67,7 +67,7 @@ impl Settings {
 
     pub(super) fn plan(&self, scenario: &Scenario, tolerated_losses: u32, seeds: Seeds) -> FaultPlan {
         let context = scenario.plan_context(&self.layout, &self.policy, tolerated_losses, self.info.leader_role);
-        draw::draw_after(scenario.boot.map(Boot::planned), seeds, &scenario.faults, &context)
+        draw::draw(scenario.boot.map(Boot::planned), seeds, &scenario.faults, &context)
     }
 }
 

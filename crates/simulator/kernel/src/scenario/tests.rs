@@ -98,8 +98,12 @@ fn the_example_is_valid() {
     assert_eq!((policy.clients, policy.ops, policy.timeout), (3, 300, Span::ms(500)));
     assert_eq!(params, KvParams { kind: KvKind::Kv, keys: 5 });
     let layout = scenario.nodes.layout(&["replica"]).unwrap();
-    let plan =
-        draw(Seeds::derive(Seed(1)), &scenario.faults, &scenario.plan_context(&layout, &policy, 0, Some("leader")));
+    let plan = draw(
+        None,
+        Seeds::derive(Seed(1)),
+        &scenario.faults,
+        &scenario.plan_context(&layout, &policy, 0, Some("leader")),
+    );
     assert_eq!(plan.clients.len(), 3);
     assert!(plan.timeline.len() > 4);
 }

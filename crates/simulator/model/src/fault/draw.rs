@@ -65,17 +65,11 @@ pub enum Placement {
     Remote,
 }
 
-/// Draws the plan for these seeds, unless the specification replaces them.
+/// Draws the plan for these seeds, unless the specification replaces them. The run may begin with a shared boot.
 ///
 /// The specification must have passed [`Faults::check`]; names that it does not know match no node.
 #[must_use]
-pub fn draw(seeds: Seeds, faults: &Faults, context: &PlanContext<'_>) -> FaultPlan {
-    draw_after(None, seeds, faults, context)
-}
-
-/// As [`draw`], for a run that may begin with a shared boot.
-#[must_use]
-pub fn draw_after(boot: Option<SharedBoot>, seeds: Seeds, faults: &Faults, context: &PlanContext<'_>) -> FaultPlan {
+pub fn draw(boot: Option<SharedBoot>, seeds: Seeds, faults: &Faults, context: &PlanContext<'_>) -> FaultPlan {
     let mut plan = FaultPlan { boot, ..FaultPlan::without_faults(faults.seeds.over(seeds)) };
     let start = plan.start();
     plan.noise = faults.noise;

@@ -75,7 +75,7 @@ impl TestNode {
     }
 
     fn promise(&mut self, from: u32, first: Slot, accepted: &[Option<Accepted>], decided: Slot) -> Vec<Message> {
-        let promise = Promise { ballot: self.node.promised(), first, accepted: accepted.into(), decided };
+        let promise = Promise { ballot: self.node.promised, first, accepted: accepted.into(), decided };
         self.deliver(from, Message::Promise(promise))
     }
 

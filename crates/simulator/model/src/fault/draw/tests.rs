@@ -42,7 +42,7 @@ impl Setting {
     fn draw(&self, seed: u64, section: Value) -> FaultPlan {
         let faults = faults(section);
         faults.check(&self.context()).unwrap();
-        draw(seeds(seed), &faults, &self.context())
+        draw(None, seeds(seed), &faults, &self.context())
     }
 }
 
@@ -358,7 +358,7 @@ fn entries_given_by_hand_stay_and_use_their_own_random_draws() {
 fn clients_are_placed_as_stated() {
     let setting = Setting::new();
     let mut context = PlanContext { clients: 1_000, ..setting.context() };
-    let placements = |context: &PlanContext<'_>| draw(seeds(1), &Faults::default(), context).clients;
+    let placements = |context: &PlanContext<'_>| draw(None, seeds(1), &Faults::default(), context).clients;
     let drawn = placements(&context).iter().flatten().count();
     assert!((400..600).contains(&drawn), "{drawn}");
     context.placement = Placement::Remote;
@@ -386,7 +386,7 @@ fn a_plan_for_a_million_nodes_is_drawn_quickly() {
         "partition": { "every": "15s", "lasts": "1s" },
     }));
     section.check(&context).unwrap();
-    let plan = draw(seeds(1), &section, &context);
+    let plan = draw(None, seeds(1), &section, &context);
     assert!(plan.timeline.len() > 200_000, "{}", plan.timeline.len());
     validate(&plan, &layout, &BTreeMap::new(), Span::secs(30)).unwrap();
 }
@@ -409,7 +409,7 @@ proptest! {
         let setting = Setting::new();
         let context = PlanContext { layout: &layout, zones: &zones, ..setting.context() };
         prop_assert_eq!(section.check(&context), Ok(()));
-        let plan = draw(seeds(seed), &section, &context);
+        let plan = draw(None, seeds(seed), &section, &context);
         prop_assert_eq!(validate(&plan, &layout, &zones, context.horizon), Ok(()));
     }
 }
@@ -419,7 +419,7 @@ fn faults_are_drawn_after_a_shared_boot() {
     let setting = Setting::new();
     let faults = faults(json!({ "crash": { "every": "1s", "down": "1s" }, "retire": { "every": "1s" } }));
     let boot = SharedBoot { until: Time::ZERO + Span::secs(30), seed: Seed(0) };
-    let plan = draw_after(Some(boot), seeds(1), &faults, &setting.context());
+    let plan = draw(Some(boot), seeds(1), &faults, &setting.context());
     assert!(plan.timeline.len() > 5 && plan.timeline.iter().all(|entry| entry.at > Some(boot.until)), "{plan:?}");
 }
 
