@@ -140,45 +140,31 @@ impl RunRequest {
 
     /// Runs it, and sends the answer message by message.
     pub fn serve(self, runner: &dyn Runner, stop: &AtomicBool, send: impl FnMut(&RunMessage) + 'static) {
-        let Self {
-            scenario,
-            plan,
-            until,
-            nodes,
-            tracer,
-            observer,
-            traffic,
-            fates,
-            history,
-            print_panics,
-            capture,
-            settings,
-        } = self;
         let send = Rc::new(RefCell::new(send));
         let (records, states) = (Rc::clone(&send), Rc::clone(&send));
-        let tracer = tracer
+        let tracer = self
+            .tracer
             .then(|| -> Tracer { Box::new(move |record| records.borrow_mut()(&RunMessage::Record(record.clone()))) });
-        let observer = observer.then(|| -> StateObserver {
+        let observer = self.observer.then(|| -> StateObserver {
             Box::new(move |snapshot| states.borrow_mut()(&RunMessage::State(NodeState::of(snapshot))))
         });
         let events = Rc::clone(&send);
         let capture =
-            capture.then(|| -> Capture { Box::new(move |it| events.borrow_mut()(&RunMessage::Captured(it))) });
-        let (stop, inspection) = (Some(stop), Inspection { capture, visitor: None, settings });
+            self.capture.then(|| -> Capture { Box::new(move |it| events.borrow_mut()(&RunMessage::Captured(it))) });
         let options = RunOptions {
-            until,
-            nodes,
+            until: self.until,
+            nodes: self.nodes,
             tracer,
             observer,
-            traffic,
-            fates,
-            history,
-            print_panics,
-            stop,
-            inspection,
+            traffic: self.traffic,
+            fates: self.fates,
+            history: self.history,
+            print_panics: self.print_panics,
+            stop: Some(stop),
+            inspection: Inspection { capture, visitor: None, settings: self.settings },
             ..RunOptions::default()
         };
-        let last = match runner.run(&read_scenario(&scenario), plan, options) {
+        let last = match runner.run(&read_scenario(&self.scenario), self.plan, options) {
             Ok(result) => RunMessage::Done(Box::new(Done::of(result))),
             Err(error) => RunMessage::Invalid(error.path, error.message),
         };
