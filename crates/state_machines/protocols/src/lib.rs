@@ -45,6 +45,8 @@ pub mod service;
 mod settings;
 #[cfg(feature = "raft")]
 mod sync_policy;
+#[cfg(all(test, feature = "raft"))]
+mod tests;
 #[cfg(feature = "all")]
 pub mod three_phase;
 #[cfg(feature = "all")]

@@ -110,17 +110,14 @@ impl CheckpointConfig {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::checkpoint::Worker;
+    use crate::tests::refusal;
     use seedstorm_model::process::ClusterLayout;
 
     #[test]
     fn settings_that_cannot_work_are_refused_with_the_reason() {
-        let refused = |workers, spares, change: fn(&mut CheckpointParams)| {
-            let mut params = CheckpointParams::default();
-            change(&mut params);
-            let layout = ClusterLayout::new(&[("worker", workers, spares)]);
-            let error = CheckpointConfig::new(&Setup { params: &params, bug: None, layout: &layout }).unwrap_err();
-            format!("{}: {error}", error.field)
-        };
+        let refused =
+            |workers, spares, change| refusal::<Worker>(&ClusterLayout::new(&[("worker", workers, spares)]), change);
         let interval = refused(3, 0, |params| params.interval = Span::ZERO);
         assert_eq!(interval, "interval: must be longer than 0, such as \"1s\"");
         assert_eq!(refused(3, 0, |params| params.cells = 0), "cells: must be at least 1");

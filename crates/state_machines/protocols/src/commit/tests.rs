@@ -149,11 +149,10 @@ impl<P: CommitNode> NodeSource<P> for Cluster<P> {
     }
 }
 
+/// The verdict as a word, or the whole evidence of the violation.
 pub(crate) fn verdict_text(evaluation: Evaluation) -> String {
     match evaluation {
-        Evaluation::Skip => "skip".to_owned(),
-        Evaluation::Unknown => "unknown".to_owned(),
-        Evaluation::Held => "held".to_owned(),
         Evaluation::Broken(evidence) => evidence.to_string(),
+        other => crate::tests::verdict_text(other),
     }
 }

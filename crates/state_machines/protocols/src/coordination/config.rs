@@ -196,15 +196,14 @@ fn field_of_service(field: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::coordination::Coordination;
+    use crate::tests::refusal;
 
     #[test]
     fn settings_that_cannot_work_are_refused_with_the_reason() {
-        let refused = |change: fn(&mut CoordinationParams), stores: u32| {
-            let mut params = CoordinationParams::default();
-            change(&mut params);
+        let refused = |change, stores| {
             let layout = ClusterLayout::new(&[("replica", 3, 0), ("worker", 2, 0), ("store", stores, 0)]);
-            let error = CoordinationConfig::new(&Setup { params: &params, bug: None, layout: &layout }).unwrap_err();
-            format!("{}: {error}", error.field)
+            refusal::<Coordination>(&layout, change)
         };
         assert!(refused(|_| {}, 0).starts_with(": workers need one store"));
         assert!(

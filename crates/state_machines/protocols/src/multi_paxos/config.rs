@@ -72,38 +72,24 @@ impl MultiPaxosConfig {
     pub fn min_timeout(&self) -> Span {
         self.params.election_timeout[0]
     }
-
-    /// The longest election timeout.
-    #[must_use]
-    pub fn max_timeout(&self) -> Span {
-        self.params.election_timeout[1]
-    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::multi_paxos::MultiPaxos;
+    use crate::tests::refusal;
     use seedstorm_model::process::ClusterLayout;
-
-    fn refused(params: &MultiPaxosParams, nodes: u32) -> String {
-        let layout = ClusterLayout::single("replica", nodes);
-        let error = MultiPaxosConfig::new(&Setup { params, bug: None, layout: &layout }).unwrap_err();
-        format!("{}: {error}", error.field)
-    }
 
     #[test]
     fn invalid_settings_are_rejected_with_a_reason() {
-        let of = |change: fn(&mut MultiPaxosParams)| {
-            let mut params = MultiPaxosParams::default();
-            change(&mut params);
-            refused(&params, 3)
-        };
+        let of = |change| refusal::<MultiPaxos>(&ClusterLayout::single("replica", 3), change);
         assert!(of(|p| p.heartbeat = Span::ms(150)).starts_with("heartbeat: 150ms is not below"));
         assert!(of(|p| p.heartbeat = Span::ZERO).starts_with("heartbeat: "));
         assert!(of(|p| p.election_timeout = [Span::ms(300), Span::ms(150)]).starts_with("election_timeout: the range"));
         assert!(of(|p| p.max_slots_per_accept = 0).starts_with("max_slots_per_accept: "));
         assert!(of(|p| p.max_inflight_accepts = 0).starts_with("max_inflight_accepts: "));
         assert!(of(|p| p.catch_up_batch = 0).starts_with("catch_up_batch: "));
-        assert!(refused(&MultiPaxosParams::default(), 129).contains("of at most 128 nodes"));
+        assert!(refusal::<MultiPaxos>(&ClusterLayout::single("replica", 129), |_| {}).contains("of at most 128 nodes"));
     }
 }

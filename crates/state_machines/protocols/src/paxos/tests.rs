@@ -2,11 +2,9 @@
 
 use super::check::{Agreement, BallotsMonotone, NoFalseLearning, Nontriviality, P2c};
 use super::*;
+use crate::tests::{HELD, SKIP, verdict_text};
 use seedstorm_model::process::{ClientId, ClusterLayout};
-use seedstorm_model::property::{Evaluation, EventContext, NodeView, Property, Time, WorldEvent};
-
-const HELD: &str = "held";
-const SKIP: &str = "skip";
+use seedstorm_model::property::{EventContext, NodeView, Property, Time, WorldEvent};
 
 struct Harness<C>(C);
 
@@ -41,15 +39,6 @@ impl<C: Property<Paxos>> Harness<C> {
 
 fn at(node: u32) -> EventContext {
     EventContext { now: Time::ZERO, node: NodeId(node), life: 1 }
-}
-
-fn verdict_text(evaluation: Evaluation) -> String {
-    match evaluation {
-        Evaluation::Skip => SKIP.to_owned(),
-        Evaluation::Unknown => "unknown".to_owned(),
-        Evaluation::Held => HELD.to_owned(),
-        Evaluation::Broken(evidence) => evidence.kind,
-    }
 }
 
 fn ballot(round: u64, proposer: u32) -> Ballot {

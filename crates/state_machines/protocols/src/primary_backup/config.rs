@@ -232,17 +232,14 @@ impl PrimaryBackupConfig {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::primary_backup::PrimaryBackup;
+    use crate::tests::refusal;
     use seedstorm_model::process::ClusterLayout;
 
     #[test]
     fn settings_that_cannot_work_are_refused_with_the_reason() {
-        let refused = |change: fn(&mut PrimaryBackupParams)| {
-            let mut params = PrimaryBackupParams::default();
-            change(&mut params);
-            let layout = ClusterLayout::new(&[("monitor", 3, 0), ("server", 3, 0)]);
-            let error = PrimaryBackupConfig::new(&Setup { params: &params, bug: None, layout: &layout }).unwrap_err();
-            format!("{}: {error}", error.field)
-        };
+        let layout = ClusterLayout::new(&[("monitor", 3, 0), ("server", 3, 0)]);
+        let refused = |change| refusal::<PrimaryBackup>(&layout, change);
         assert_eq!(
             refused(|params| (params.recovery, params.copies) = (Recovery::Rebuild, 4)),
             "copies: must be from 1 to 3, the number of servers"

@@ -281,21 +281,13 @@ fn check_reads(params: &RaftParams) -> Result<(), ParamError> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::raft::Raft;
+    use crate::tests::refusal;
     use seedstorm_model::process::ClusterLayout;
-
-    fn refused(params: &RaftParams, nodes: u32) -> String {
-        let layout = ClusterLayout::single("replica", nodes);
-        let error = RaftConfig::new(&Setup { params, bug: None, layout: &layout }).unwrap_err();
-        format!("{}: {error}", error.field)
-    }
 
     #[test]
     fn invalid_settings_are_rejected_with_a_reason() {
-        let of = |change: fn(&mut RaftParams)| {
-            let mut params = RaftParams::default();
-            change(&mut params);
-            refused(&params, 3)
-        };
+        let of = |change| refusal::<Raft>(&ClusterLayout::single("replica", 3), change);
         assert!(of(|p| p.heartbeat = Span::ms(150)).starts_with("heartbeat: 150ms is not below"));
         assert!(of(|p| p.heartbeat = Span::ZERO).starts_with("heartbeat: "));
         assert!(of(|p| p.voters = Some(4)).starts_with("voters: must be at most 3,"));
@@ -308,7 +300,7 @@ mod tests {
         assert!(by_lease.starts_with("reads: leases require check_quorum"));
         let long = of(|p| p.lease_lasts = Some(Span::secs(1)));
         assert!(long.starts_with("lease_lasts: only a lease that is \"waited_out\""));
-        assert!(refused(&RaftParams::default(), 129).contains("at most 128 nodes"));
+        assert!(refusal::<Raft>(&ClusterLayout::single("replica", 129), |_| {}).contains("at most 128 nodes"));
     }
 
     #[test]

@@ -300,17 +300,14 @@ fn check(params: &RingParams, members: usize) -> Result<(), ParamError> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::ring::Ring;
+    use crate::tests::refusal;
     use seedstorm_model::process::ClusterLayout;
 
     #[test]
     fn settings_that_cannot_work_are_refused_with_the_reason() {
-        let refused = |change: fn(&mut RingParams)| {
-            let mut params = RingParams::default();
-            change(&mut params);
-            let layout = ClusterLayout::new(&[("monitor", 1, 0), ("member", 4, 0)]);
-            let error = RingConfig::new(&Setup { params: &params, bug: None, layout: &layout }).unwrap_err();
-            format!("{}: {error}", error.field)
-        };
+        let layout = ClusterLayout::new(&[("monitor", 1, 0), ("member", 4, 0)]);
+        let refused = |change| refusal::<Ring>(&layout, change);
         assert_eq!(refused(|params| params.copies = 5), "copies: must be from 1 to 4, the number of members");
         assert_eq!(refused(|params| params.read = 0), "read: must be from 1 to 3, the number of copies");
         assert_eq!(refused(|params| params.write = 4), "write: must be from 1 to 3, the number of copies");

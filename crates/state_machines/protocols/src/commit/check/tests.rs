@@ -4,35 +4,23 @@ use super::{
     Agreement, CommitNeedsAllYes, Cooperation, ExactTransfers, InTimeCommits, Irrevocable, NeverBlocks,
     NoFailuresCommit, NonBlockingRule, OncePerRequest, Serializable,
 };
+use crate::commit::tests::verdict_text;
 use crate::commit::workload::{Op, Reply};
 use crate::commit::{Account, CommitConfig, CommitParams, Fact, Outcome, Refusal, Txn};
+use crate::tests::{HELD, SKIP};
 use crate::two_phase::TwoPhase;
 use seedstorm_base::ids::ClientId;
 use seedstorm_base::time::Span;
 use seedstorm_history::operations::{Answer, History, Operation};
 use seedstorm_model::property::measure::{Reading, Waits};
-use seedstorm_model::property::{
-    ClusterLayout, Evaluation, EventContext, NodeId, OpId, Phase, Property, Time, WorldEvent,
-};
+use seedstorm_model::property::{ClusterLayout, EventContext, NodeId, OpId, Phase, Property, Time, WorldEvent};
 use seedstorm_model::protocol::InjectedBug;
-
-const SKIP: &str = "skip";
-const HELD: &str = "held";
 
 /// n0 is the coordinator; n1, n2 and n3 are participants.
 struct Harness<C> {
     check: C,
     now: Time,
     lives: [u32; 4],
-}
-
-fn verdict_text(evaluation: Evaluation) -> String {
-    match evaluation {
-        Evaluation::Skip => SKIP.to_owned(),
-        Evaluation::Unknown => "unknown".to_owned(),
-        Evaluation::Held => HELD.to_owned(),
-        Evaluation::Broken(evidence) => evidence.to_string(),
-    }
 }
 
 fn txn(n: u32) -> Txn {

@@ -5,13 +5,11 @@ use crate::heartbeat::swim::SwimParams;
 use crate::heartbeat::{
     ActiveParams, Clocks, DetectorParams, Fact, Heartbeat, HeartbeatConfig, HeartbeatParams, PassiveParams,
 };
+use crate::tests::{HELD, SKIP, verdict_text};
 use seedstorm_model::process::Span;
 use seedstorm_model::property::measure::Reading;
-use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, NodeId, Phase, Property, Time, WorldEvent};
+use seedstorm_model::property::{ClusterLayout, EventContext, NodeId, Phase, Property, Time, WorldEvent};
 use seedstorm_model::protocol::Setup;
-
-const SKIP: &str = "skip";
-const HELD: &str = "held";
 
 /// A property for three nodes that watch each other. The default detector notices a crash within 400 ms.
 struct Harness<C>(C);
@@ -76,15 +74,6 @@ impl<C: Property<Heartbeat>> Harness<C> {
 
 const fn at(ms: u64) -> Time {
     Time(ms * 1_000_000)
-}
-
-fn verdict_text(evaluation: Evaluation) -> String {
-    match evaluation {
-        Evaluation::Skip => SKIP.to_owned(),
-        Evaluation::Unknown => "unknown".to_owned(),
-        Evaluation::Held => HELD.to_owned(),
-        Evaluation::Broken(evidence) => evidence.kind,
-    }
 }
 
 #[test]

@@ -4,16 +4,12 @@ use super::*;
 use crate::kv::{Key, Op};
 use crate::multi_paxos::{Command, Disk, Fact, MultiPaxos, MultiPaxosConfig, MultiPaxosParams, Slot, Write};
 use crate::paxos::Ballot;
+use crate::tests::{HELD, SKIP, verdict_text};
 use seedstorm_base::ids::ClientId;
 use seedstorm_model::process::Durable;
 use seedstorm_model::process::{Io, MonotonicTime, Outbox, Shared, WallTime};
-use seedstorm_model::property::{
-    ClusterLayout, Evaluation, EventContext, NodeId, NodeView, OpId, Property, Time, WorldEvent,
-};
+use seedstorm_model::property::{ClusterLayout, EventContext, NodeId, NodeView, OpId, Property, Time, WorldEvent};
 use seedstorm_model::protocol::Setup;
-
-const SKIP: &str = "skip";
-const HELD: &str = "held";
 
 /// Three nodes whose state the test controls, and the property under test.
 struct Harness<C> {
@@ -85,15 +81,6 @@ impl<C: Property<MultiPaxos>> Harness<C> {
         test_node.state.decided = 0;
         let evaluation = self.check.on_world_event(Time::ZERO, &WorldEvent::Crash { node: NodeId(node), lost_disk });
         assert_eq!(verdict_text(evaluation), SKIP);
-    }
-}
-
-fn verdict_text(evaluation: Evaluation) -> String {
-    match evaluation {
-        Evaluation::Skip => SKIP.to_owned(),
-        Evaluation::Unknown => "unknown".to_owned(),
-        Evaluation::Held => HELD.to_owned(),
-        Evaluation::Broken(evidence) => evidence.kind,
     }
 }
 

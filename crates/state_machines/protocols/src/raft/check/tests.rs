@@ -11,16 +11,13 @@ use crate::raft::election::Role;
 use crate::raft::{
     Command, Disk, Entry, Fact, Index, Log, Message, Position, Raft, RaftConfig, RaftParams, Term, Timer,
 };
+use crate::tests::{HELD, SKIP, verdict_text};
 use seedstorm_base::ids::ClientId;
 use seedstorm_model::process::{Io, MonotonicTime, Outbox, Process, WallTime};
 use seedstorm_model::property::{
-    ClusterLayout, ClusterView, Evaluation, EventContext, NodeId, NodeSource, NodeView, OpId, Property, Time,
-    WorldEvent,
+    ClusterLayout, ClusterView, EventContext, NodeId, NodeSource, NodeView, OpId, Property, Time, WorldEvent,
 };
 use seedstorm_model::protocol::Setup;
-
-const SKIP: &str = "skip";
-const HELD: &str = "held";
 
 /// Three nodes whose state the test controls, and the property under test.
 struct Harness<C> {
@@ -152,15 +149,6 @@ impl NodeSource<Raft> for View<'_> {
 
     fn disk(&self, node: NodeId) -> &Disk {
         &self.0[node.index()].disk
-    }
-}
-
-fn verdict_text(evaluation: Evaluation) -> String {
-    match evaluation {
-        Evaluation::Skip => SKIP.to_owned(),
-        Evaluation::Unknown => "unknown".to_owned(),
-        Evaluation::Held => HELD.to_owned(),
-        Evaluation::Broken(evidence) => evidence.kind,
     }
 }
 

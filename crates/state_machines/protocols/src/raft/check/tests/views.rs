@@ -3,6 +3,7 @@
 use super::*;
 use crate::raft::check::ConsistentView;
 use crate::raft::{Membership, MembershipLog, Snapshot};
+use seedstorm_model::property::Evaluation;
 
 /// What is reported after a change of n0, which has applied two entries.
 fn told(change: impl FnOnce(&mut Harness<ConsistentView>)) -> String {
