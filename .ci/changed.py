@@ -24,6 +24,7 @@ COMMANDS += " cli::exported cli::panic cli::violation"
 TESTS = {
     "crates/simulator": f"kernel {STATE_MACHINES} cli::input cli::kernel",
     "crates/simulator/history": f"{STATE_MACHINES} cli::history cli::recorded",
+    "crates/simulator/yaml": "cli::input cli::compose cli::cluster",
     "crates/state_machines": f"{STATE_MACHINES} cli::explanations cli::list",
     "crates/linux": f"machine {PROGRAMS} cli::compose::linux cli::call_faults cli::inside cli::portable",
     "crates/linux/debugger": "cli::inside cli::compose::visits",
@@ -38,10 +39,13 @@ TESTS = {
     "crates/applications/search": "end_to_end cli::anchors cli::search cli::guided",
     "crates/commands/campaign": f"{COMMANDS} {CALLS} protocols cli::search cli::compose::shrinking",
     "crates/commands/cli": f"{COMMANDS} {CALLS} guide cli::first_steps cli::history cli::compose::stories",
-    "crates/commands/cli/src/commands/cluster": "cli::cluster",
     "crates/commands/cli/src/sweep": "end_to_end cli::sweep cli::compose::sweeps",
     "crates/commands/cli/src/report/sweep": "end_to_end cli::sweep cli::compose::sweeps",
     "crates/commands/cli/src/commands/sweep": "end_to_end cli::sweep cli::compose::sweeps",
+    "crates/commands/diagnosis": f"{PROGRAMS} cli::compose cli::anchors cli::guided cli::crashes cli::inside",
+    "crates/commands/program_cli": f"{PROGRAMS} cli::compose cli::maelstrom cli::portable",
+    "crates/commands/program_cli/src/cluster": "cli::cluster",
+    "crates/commands/program_cli/src/sweep": "cli::compose::sweeps",
     "crates/linux/supervisor/tests": "machine",
     "docs": "guide",
     "docs/src/programs/known": "guide cli::known",
@@ -54,6 +58,7 @@ TESTS = {
 PARTS = {
     "crates/applications/application": "stored",
     "crates/commands/campaign": "stored",
+    "crates/commands/program_cli": "stored",
     "crates/simulator/kernel": "stored",
     "docs": "guide",
     # These pages are doctests.

@@ -20,6 +20,7 @@
 #   protocol    an edit of one protocol, until its unit tests have run
 #   history     the same for the history checkers
 #   kernel      the same for the scheduler
+#   cluster     `cargo build` after an edit of the command `cluster`
 #   own         a protocol in a crate of its own, rebuilt after an edit
 #   docs        `cargo test --no-run` after a commit that changes only documentation
 #   turmoil     the current side of `tutorial`, with an empty program on turmoil in place of the baseline: in the same
@@ -39,7 +40,7 @@ while [ $# -gt 0 ]; do
     --baseline) baseline=${2:?--baseline needs a commit} && shift ;;
     --baseline-only) sides=(baseline) ;;
     first | install | supervisor | tests | gates | etcd | report | tutorial) rows+=("$1") ;;
-    again | protocol | history | kernel | own | docs | turmoil) rows+=("$1") ;;
+    again | protocol | history | kernel | cluster | own | docs | turmoil) rows+=("$1") ;;
     *) echo "$1 is not a row; the top of benches/build.sh lists them" >&2 && exit 2 ;;
   esac
   shift
@@ -226,6 +227,7 @@ measure() {
     protocol) unit_tests protocols raft/election.rs raft ;;
     history) unit_tests history linearizability/search.rs linearizability ;;
     kernel) unit_tests kernel sim/network.rs sim ;;
+    cluster) quietly cargo build --locked && edit cluster/nodes.rs && seconds cargo build --locked ;;
     own) own ;;
     tutorial)
       first_build tutorial "$side"

@@ -25,6 +25,10 @@ const AROUND_SIMULATION: &[&str] = &[
     "crates/state_machines/built_in",
     "crates/commands/campaign/src/recording",
     "crates/commands/cli/src/report",
+    "crates/commands/diagnosis/src/page",
+    "crates/commands/diagnosis/src/story",
+    "crates/commands/program_cli/src/cluster/report",
+    "crates/commands/program_cli/src/test/report",
 ];
 
 /// What simulates and steers programs. Only the bans in `CLOCKS_AND_HASH_MAPS` apply.
@@ -210,7 +214,8 @@ fn tests_skip_only_through_require() {
 #[test]
 fn the_pipeline_neither_reads_options_nor_prints() {
     let mut problems = Vec::new();
-    for (name, text) in code_below(&["crates/commands/cli/src/pipeline"]) {
+    for (name, text) in code_below(&["crates/commands/cli/src/pipeline", "crates/commands/program_cli/src/test/stages"])
+    {
         let used = ["clap", "Console", "terminal::progress", "println!"].into_iter().filter(|word| text.contains(word));
         problems.extend(used.map(|word| format!("{name}: uses {word}; take plain values, and emit an event")));
     }

@@ -18,6 +18,7 @@ const LIBRARIES: &[&str] = &[
     "seedstorm",
     "seedstorm_campaign",
     "seedstorm_cli",
+    "seedstorm_diagnosis",
     "seedstorm_kernel",
     "seedstorm_model",
     "seedstorm_tokio",

@@ -2,7 +2,6 @@
 
 use std::path::PathBuf;
 
-use seedstorm_campaign::runner::Runner;
 use seedstorm_cli::options::gate_options::GateOptions;
 
 /// {programs} Test a replicated store, from the start lines of its nodes

@@ -7,7 +7,7 @@ use seedstorm_application::secrets::declared_in;
 use seedstorm_application::spec::PROTOCOL;
 use seedstorm_application::stored::{Layer, include_files};
 use seedstorm_base::atomic_file::parent_directory;
-use seedstorm_campaign::formats::{self, Projects, placed};
+use seedstorm_campaign::formats::{self, placed};
 use seedstorm_compose as compose;
 use seedstorm_compose::Translation;
 use seedstorm_kernel::scenario::{Document, Origin, ScenarioError};
