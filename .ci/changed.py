@@ -42,7 +42,7 @@ TESTS = {
     "crates/commands/cli/src/sweep": "end_to_end cli::sweep cli::compose::sweeps",
     "crates/commands/cli/src/report/sweep": "end_to_end cli::sweep cli::compose::sweeps",
     "crates/commands/cli/src/commands/sweep": "end_to_end cli::sweep cli::compose::sweeps",
-    "crates/commands/diagnosis": f"{PROGRAMS} cli::compose cli::anchors cli::guided cli::crashes cli::inside",
+    "crates/commands/diagnosis": f"{PROGRAMS} cli::compose cli::anchors cli::guided cli::inside",
     "crates/commands/program_cli": f"{PROGRAMS} cli::compose cli::maelstrom cli::portable",
     "crates/commands/program_cli/src/cluster": "cli::cluster",
     "crates/commands/program_cli/src/sweep": "cli::compose::sweeps",

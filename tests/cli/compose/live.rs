@@ -7,7 +7,7 @@ use std::sync::atomic::AtomicBool;
 
 use seedstorm_application::lifecycle::Lifecycle;
 use seedstorm_base::rng::Seed;
-use seedstorm_campaign::formats;
+use seedstorm_campaign::shipped;
 use seedstorm_kernel::runner::live::LiveRun;
 use seedstorm_kernel::runner::{RunOptions, prepare};
 use seedstorm_kernel::scenario::Scenario;
@@ -43,7 +43,8 @@ cat /shared/counts; head -c 8 <&4 | od
 "#;
 
 fn first_seed(lab: &Sandbox) -> (Scenario, FaultPlan) {
-    prepare(RUNNER, &formats::load(&lab.path("compose.yaml")).unwrap(), Seed(0)).unwrap()
+    seedstorm::cli::install_extension();
+    prepare(RUNNER, &shipped::load(&lab.path("compose.yaml")).unwrap(), Seed(0)).unwrap()
 }
 
 fn plain(scenario: &Scenario, plan: &FaultPlan) -> Outcome {
