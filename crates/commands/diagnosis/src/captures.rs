@@ -9,7 +9,6 @@ use seedstorm_account::Pcap;
 use seedstorm_base::atomic_file::{parent_directory, temporary_file_in};
 use seedstorm_campaign::runner::inspection::{Capture, Inspection};
 use seedstorm_cli::pipeline::inspector::Captures;
-use seedstorm_cli::terminal::console::Console;
 use seedstorm_cli::terminal::error::CliError;
 use seedstorm_cli::terminal::pending_files;
 use seedstorm_cli::terminal::shell::quote;
@@ -58,7 +57,7 @@ impl Captures for CaptureFiles {
         inspection
     }
 
-    fn finish(self: Box<Self>, console: &Console) -> Result<(), CliError> {
+    fn finish(self: Box<Self>, note: &dyn Fn(&str)) -> Result<(), CliError> {
         let Captured { packets, last_crash } = self.captured.take();
         if let Some((path, packets)) = self.pcap.zip(packets) {
             let file = packets.and_then(|it| it.finish().into_inner().map_err(io::IntoInnerError::into_error));
@@ -67,13 +66,9 @@ impl Captures for CaptureFiles {
         }
         let Some(path) = self.core.map(|path| path.display().to_string()) else { return Ok(()) };
         match last_crash.and_then(|crash| Some((crash.summary, crash.core?))) {
-            None => console.print_note("--core: no process crashed with a signal, so no core dump was written"),
+            None => note("--core: no process crashed with a signal, so no core dump was written"),
             Some((summary, Ok(program))) => {
-                console.print_note(&format!(
-                    "{summary}; to open the core dump: gdb {} {}",
-                    quote(&program),
-                    quote(&path)
-                ));
+                note(&format!("{summary}; to open the core dump: gdb {} {}", quote(&program), quote(&path)));
             }
             Some((_, Err(why))) => return Err(CliError::input(format!("{path}: cannot be written: {why}"))),
         }

@@ -4,6 +4,7 @@ pub(crate) mod accept_args;
 mod call_summary;
 pub(crate) mod calls;
 mod disturbance;
+mod progress;
 pub(crate) mod report;
 pub(crate) mod results;
 pub(crate) mod shrinking;

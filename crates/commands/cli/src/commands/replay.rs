@@ -118,7 +118,7 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
             }
             error
         })?;
-    captures.map(|it| it.finish(console)).transpose()?;
+    captures.map(|it| it.finish(&|note| console.print_note(note))).transpose()?;
     args.state.note_early_end(&run_result.outcome, console);
     compare(args, request, (&reproducer, &changes), (&run_result, notes), console)
 }

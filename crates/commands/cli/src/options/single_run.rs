@@ -108,7 +108,7 @@ pub(crate) fn run_prepared(
     let options = RunOptions { until, nodes, tracer, traffic: true, history, inspection, ..RunOptions::default() };
     let result =
         args.output.record(traces, prepared.request().names(), || prepared.request().run_timed(options, console))?;
-    captures.map(|it| it.finish(console)).transpose()?;
+    captures.map(|it| it.finish(&|note| console.print_note(note))).transpose()?;
     state.note_early_end(&result.outcome, console);
     report((args, state), &prepared, &result, console)
 }

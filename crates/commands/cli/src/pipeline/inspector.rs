@@ -16,7 +16,6 @@ use seedstorm_kernel::sim::{Outcome, Tracer};
 use seedstorm_model::fault::FaultPlan;
 
 use crate::report::run::page::Page;
-use crate::terminal::console::Console;
 use crate::terminal::error::CliError;
 
 pub trait Inspector: Sync {
@@ -85,6 +84,6 @@ pub trait Captures {
     /// What the run must report for them.
     fn inspection(&self) -> Inspection;
 
-    /// Completes them after the run.
-    fn finish(self: Box<Self>, console: &Console) -> Result<(), CliError>;
+    /// Completes them after the run. `note` gets what the user should know about them.
+    fn finish(self: Box<Self>, note: &dyn Fn(&str)) -> Result<(), CliError>;
 }

@@ -2,7 +2,7 @@
 
 mod broken_calls;
 mod case;
-mod events;
+pub(super) mod events;
 #[cfg(test)]
 mod fake;
 mod follow_up;
