@@ -314,3 +314,14 @@ fn every_file_belongs_to_a_module() {
     let orphans = declared.iter().filter(|(_, is_declared)| !**is_declared);
     assert_no_problems(&orphans.map(|(name, _)| format!("{name}: no module declares it")).collect::<Vec<String>>());
 }
+
+#[test]
+fn no_format_of_a_report_reads_the_results() {
+    let formats =
+        ["github", "junit", "page", "text"].map(|name| format!("crates/commands/cli/src/report/campaign/{name}"));
+    let mut all = sources();
+    all.retain(|source| source.is_below(&formats.each_ref().map(String::as_str)));
+    assert!(all.len() > formats.len());
+    all.retain(|source| source.code.iter().any(|line| line.contains("Results") || line.contains("builder")));
+    assert_no_problems(&Vec::from_iter(all.into_iter().map(|source| source.name)));
+}

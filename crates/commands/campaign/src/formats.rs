@@ -123,10 +123,19 @@ pub fn read_scenario(path: &Path) -> Result<Option<Document>, ScenarioError> {
 /// A project becomes a scenario of the protocol for programs, so that commands say that this engine is absent.
 fn load_without_project(path: &Path) -> Result<Document, ScenarioError> {
     let names_project = |own: &Document| ["compose", "suite"].iter().any(|field| own.value().get(field).is_some());
+    let file = path.display().to_string();
     match read_scenario(path)? {
-        Some(own) if !names_project(&own) => Ok(own),
-        _ => Document::named(&path.display().to_string(), &format!(r#"{{"seedstorm": 1, "protocol": "{PROGRAM}"}}"#)),
+        Some(own) if !names_project(&own) => return Ok(own),
+        Some(_) => {}
+        None => {
+            let (value, _) = yaml::parse(&file, &read(path)?).map_err(|error| placed(error, None))?;
+            if value.get("services").is_none() {
+                let message = "this is no scenario; one begins with the lines `seedstorm: 1` and `protocol: NAME`";
+                return Err(ScenarioError { file: Some(file), ..ScenarioError::new("", message) });
+            }
+        }
     }
+    Document::named(&file, &format!(r#"{{"seedstorm": 1, "protocol": "{PROGRAM}"}}"#))
 }
 
 /// As [`read_scenario`], for the text of a YAML file.
@@ -162,5 +171,19 @@ pub fn placed(yaml::Error { place, key, message }: yaml::Error, scenario: Option
             let position = (place.line > 0).then_some((place.line, place.column.max(1)));
             ScenarioError { file: Some(place.file).filter(|file| !file.is_empty()), place: position, ..error }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_compose_file_needs_programs() {
+        let file = tempfile::Builder::new().suffix(".yaml").tempfile().unwrap();
+        let load = |text| std::fs::write(&file, text).map(|()| load_without_project(file.path())).unwrap();
+        assert_eq!(load("services: {db: {image: redis}}").unwrap().protocol(), Some(PROGRAM));
+        assert!(load("protocol: vr\nnodes: [3\n").unwrap_err().place.is_some_and(|(line, _)| line > 1));
+        assert!(load("protocl: vr").unwrap_err().message.contains("no scenario"));
     }
 }

@@ -19,7 +19,7 @@ use seedstorm_account::{Account, Comparison, Entry};
 use seedstorm_base::rng::Ratio;
 use seedstorm_campaign::campaign::answer::SourceExcerpt;
 use seedstorm_campaign::chances::FailedRun;
-use seedstorm_cli::pipeline::inspector::{DiagnosisRequest, Known};
+use seedstorm_cli::pipeline::inspector::{DiagnosisRequest, KnownCause};
 use seedstorm_model::property::Violation;
 
 use confirmation::{Check, Verdict};
@@ -106,14 +106,14 @@ pub(crate) fn diagnose(
 fn explain(
     (run, violation): (FailedRun<'_>, &Violation),
     mut failing: Account,
-    (shared, known): (&SharedRuns, Option<&Known>),
+    (shared, known): (&SharedRuns, Option<&KnownCause>),
     stop: &AtomicBool,
 ) -> Diagnosis {
     let reruns = Reruns::new(run, &failing, shared, stop);
     let (passing, cause) = match known {
         None => find_passing(run, &reruns),
-        Some(&Known::AlwaysFails(runs)) => (None, Some(Cause::AlwaysFails { runs })),
-        Some(Known::PassesWith(plan)) => {
+        Some(&KnownCause::AlwaysFails(runs)) => (None, Some(Cause::AlwaysFails { runs })),
+        Some(KnownCause::PassesWith(plan)) => {
             (reruns.recorded(plan).map(|(_, account)| PassingRun { account, has_same_seeds: true }), Some(Cause::Race))
         }
     };

@@ -60,7 +60,7 @@ impl Passes for ProgramCampaigns {
         }
     }
 
-    fn unpin(&self, params: &mut Layer) {
+    fn unpin_settings(&self, params: &mut Layer) {
         stored::unpin_images(params);
     }
 

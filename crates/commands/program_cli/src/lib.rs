@@ -46,7 +46,7 @@ static EXTENSION: Extension = Extension {
         AddedCommand::new::<images::Args>("images"),
         #[cfg(all(feature = "images", target_os = "linux", target_arch = "x86_64"))]
         AddedCommand::new::<pack::Args>("pack"),
-        AddedCommand::new::<project::recheck::Args>("repeat"),
+        AddedCommand::new::<project::recheck::Args>("digests-of-programs"),
     ],
     merge_options: Some(OptionSet {
         define: AcceptArgs::augment_args,

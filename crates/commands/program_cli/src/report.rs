@@ -28,6 +28,10 @@ impl SectionTypes for ProgramSections {
         if let Some(store) = fields.remove("store") {
             sections.insert(StoreResults { store: json::from_value(&store).map_err(|why| format!("store: {why}"))? });
         }
+        let known = json::fields_of::<SuiteResults>().unwrap_or_default();
+        if let Some(name) = fields.keys().find(|name| !known.contains(&name.as_str())) {
+            return Err(format!("unknown field `{name}`"));
+        }
         if !fields.is_empty() {
             sections.insert(json::from_value::<SuiteResults>(&fields.into()).map_err(|why| why.to_string())?);
         }

@@ -45,7 +45,7 @@ pub trait Passes: Sync {
     fn run(&self, _pass: Pass<'_>, _search: &mut Search<'_>) {}
 
     /// Removes the settings that would keep a regression test from seeing a fix.
-    fn unpin(&self, _params: &mut Map<String, Value>) {}
+    fn unpin_settings(&self, _params: &mut Map<String, Value>) {}
 
     /// The file for a shrunk scenario that will be stored at `path`.
     fn file(&self, _runner: &dyn Runner, shrunk: &ShrunkScenario, _path: &Path, _stop: &AtomicBool) -> ScenarioFile {

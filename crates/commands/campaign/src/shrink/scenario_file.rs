@@ -41,7 +41,7 @@ pub fn text(scenario: &Scenario) -> String {
     ];
     // As a regression test, it must use the images that have the fix.
     if let Some(Value::Object(params)) = value.get_mut("params") {
-        PASSES.get().unpin(params);
+        PASSES.get().unpin_settings(params);
     }
     let Some(fields) = value.as_object_mut() else { return String::new() };
     for (name, plain) in plain {

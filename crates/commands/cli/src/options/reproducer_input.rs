@@ -20,7 +20,7 @@ use crate::terminal::error::{CliError, ErrorLocation};
 /// Which container images the run of a reproducer has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Images {
-    /// Those with which it was recorded.
+    /// The images with which the run was recorded.
     Recorded,
     /// Those that its names stand for today, in which the bug may be fixed.
     Current,

@@ -10,11 +10,11 @@ use seedstorm_kernel::sim::{Ending, Outcome};
 #[derive(Debug, Default, clap::Args)]
 pub struct StateArgs {
     /// Stop at this virtual time, such as 4.31s
-    #[arg(long, value_name = "TIME", conflicts_with_all = ["at", "action"])]
+    #[arg(long, value_name = "TIME")]
     pub(crate) until: Option<Time>,
     /// Print the state of this node, such as n3{services: or db}, at the time of --until or at the end of the run; can
     /// be repeated
-    #[arg(long = "node", value_name = "NODE", conflicts_with = "action")]
+    #[arg(long = "node", value_name = "NODE")]
     nodes: Vec<String>,
 }
 

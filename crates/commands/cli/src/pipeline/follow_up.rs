@@ -14,7 +14,7 @@ use seedstorm_kernel::sim::Outcome;
 use super::budget::Share;
 use super::case::{Case, Pipeline};
 use super::files::save_shrunk;
-use super::inspector::{Diagnoser, INSPECTOR, Known};
+use super::inspector::{Diagnoser, INSPECTOR, KnownCause};
 use super::reproducer_file::default_output;
 use super::run_page::Extras;
 use super::run_request::RunRequest;
@@ -35,7 +35,7 @@ const MIN_RUNS_TO_SHRINK: u64 = 10;
 #[derive(Clone, Copy)]
 pub struct Comparison<'a> {
     pub diagnoser: Option<&'a dyn Diagnoser>,
-    pub known: Option<&'a Known>,
+    pub known: Option<&'a KnownCause>,
     /// Whether its settings are those that a seed has drawn from the scenario.
     pub marks_drawn_settings: bool,
 }

@@ -58,12 +58,12 @@ pub struct DiagnosisRequest<'a> {
     /// The instant at which the run was stopped, if it was.
     pub until: Option<Time>,
     /// What earlier runs have shown, if the failure needs no fault. It replaces the search for a passing run.
-    pub known: Option<&'a Known>,
+    pub known: Option<&'a KnownCause>,
 }
 
 /// What is known about a failure that needs no fault.
 #[derive(Clone, Debug)]
-pub enum Known {
+pub enum KnownCause {
     /// It has occurred in all of this many runs without faults.
     AlwaysFails(usize),
     /// The run passes with this plan.
@@ -72,7 +72,7 @@ pub enum Known {
 
 /// A recorded run, and how it differs from a passing one.
 pub trait Diagnosis {
-    /// That in words, if the run has failed.
+    /// Explains the failure in words. Returns `None` if the run has passed.
     fn answer(&self, outcome: &Outcome, names: &NodeNames) -> Option<Answer>;
 
     /// The HTML report. `why` is what shrinking has found out, and `summary_link` leads to the report of the gate.

@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use super::inspector::{Diagnoser, Known};
+use super::inspector::{Diagnoser, KnownCause};
 use super::recording::Recording;
 use super::run_request::nondeterminism_error;
 use crate::report::run::excerpt::{Excerpt, ExcerptRecorder};
@@ -32,7 +32,7 @@ pub(crate) struct Extras<'a> {
     pub(crate) has_segments: bool,
     /// What has compared other findings with passing runs.
     pub(crate) diagnoser: Option<&'a dyn Diagnoser>,
-    pub(crate) known: Option<&'a Known>,
+    pub(crate) known: Option<&'a KnownCause>,
     /// The address of the report of the gate that has found this run.
     pub(crate) summary_link: Option<&'a str>,
 }

@@ -35,14 +35,14 @@ pub struct Seeds<'a> {
     pub(super) guided: Option<Box<dyn GuidedSearch>>,
     reported: Mutex<BTreeSet<FailureIdentity>>,
     /// Makes the reproducer of a failure judge only what has failed.
-    pub narrow: fn(&mut Scenario, &Failure) -> Result<(), ScenarioError>,
+    pub narrow_reproducer: fn(&mut Scenario, &Failure) -> Result<(), ScenarioError>,
 }
 
 impl<'a> Seeds<'a> {
     pub fn new(campaign: &'a Campaign<'a>, pipeline: &'a Pipeline<'a>) -> Self {
         let first = Seed(campaign.options.seeds.start);
         let guided = campaign.is_guided.then(|| GUIDED_SEARCH.get()(pipeline.job, first)).flatten();
-        Self { campaign, pipeline, guided, reported: Mutex::default(), narrow: |_, _| Ok(()) }
+        Self { campaign, pipeline, guided, reported: Mutex::default(), narrow_reproducer: |_, _| Ok(()) }
     }
 
     /// Runs all seeds of the campaign.
@@ -99,7 +99,7 @@ impl<'a> Seeds<'a> {
             (self.pipeline.job, finding.cheapest.clone());
         let (mut scenario, plan) = self.run_of(seed, branch)?;
         let failure = Failure { property: finding.name().to_owned(), kind: finding.shape.fault, at, evidence };
-        (self.narrow)(&mut scenario, &failure)?;
+        (self.narrow_reproducer)(&mut scenario, &failure)?;
         let reproducer = reproducer_of(job.runner, seed, (&scenario, &plan), (Some(failure), digest, events));
         let reproducer = Reproducer { seed: branch.is_none().then_some(seed), ..reproducer };
         Ok(Case { branch, ..self.pipeline.save(seed, &self.pipeline.name_of(&reproducer), reproducer)? })

@@ -10,12 +10,12 @@ use super::instant::Instant;
 
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Inspecting an instant")]
-#[command(group = ArgGroup::new("action").args(["exec", "files", "gdb"]))]
+#[command(group = ArgGroup::new("action").args(["exec", "files", "gdb"]).conflicts_with_all(["until", "nodes"]))]
 pub(crate) struct VisitArgs {
     /// {services} Instant to inspect: a virtual time such as 2.9s, a fault id such as kill-3 (just before the fault
     /// begins), line:TEXT (as soon as a program has logged TEXT), or violation (just before the violation) [default:
     /// violation]
-    #[arg(long, value_name = "INSTANT", requires = "action")]
+    #[arg(long, value_name = "INSTANT", requires = "action", conflicts_with = "until")]
     pub(super) at: Option<Instant>,
     /// {programs} Run the command after -- on this service, and exit with its exit code. Without a command, start an
     /// interactive shell. Meanwhile the cluster keeps running, without further faults

@@ -71,7 +71,8 @@ impl StoreTest {
         let scenario = document.resolve(Seed(0)).ok()?;
         let settings = stored::read(&scenario.params).ok()?;
         let requests = settings.store_requests()?;
-        let promise = scenario.workload.get("promise").and_then(|it| json::from_value::<Promise>(it).ok());
+        // If each seed draws its promise, some check reads.
+        let promise = json::from_value::<Promise>(&document.value()["workload"]["promise"]).ok();
         let unasked = match (&scenario.nodes, &settings.servers) {
             (Nodes::Groups(groups), Some(servers)) => groups
                 .keys()

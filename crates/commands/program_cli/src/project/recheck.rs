@@ -1,4 +1,4 @@
-//! Repeats the runs of an application in another process, which runs the hidden command `repeat`.
+//! Repeats the runs of an application in another process, which runs the hidden command `digests-of-programs`.
 //!
 //! An application may have no file, and drawing its fault plans takes trial runs. So each of its runs is sent through a
 //! pipe, as two lines of JSON: a reproducer, and the values of its secrets.
@@ -73,7 +73,7 @@ fn pin_images(command: &mut Command) {
 
 fn repeat_command(count: usize, runs: String) -> io::Result<Command> {
     let mut command = Command::new(std::env::current_exe()?);
-    pin_images(command.args(["repeat", &count.to_string()]).stdin(pipe_with(runs)?));
+    pin_images(command.args(["digests-of-programs", &count.to_string()]).stdin(pipe_with(runs)?));
     Ok(command)
 }
 

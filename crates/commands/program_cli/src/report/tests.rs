@@ -105,13 +105,3 @@ fn each_check_has_one_status() {
         }
     }
 }
-
-#[test]
-fn no_format_reads_the_results() {
-    let formats = ["github.rs", "junit.rs", "page.rs", "text.rs"].map(path);
-    let parts = ["page", "text"].into_iter().flat_map(|directory| fs::read_dir(path(directory)).unwrap());
-    for file in formats.into_iter().chain(parts.map(|entry| entry.unwrap().path())) {
-        let source = fs::read_to_string(&file).unwrap();
-        assert!(!source.contains("Results") && !source.contains("builder"), "{}", file.display());
-    }
-}

@@ -94,7 +94,7 @@ pub(crate) fn run_seeds(campaign: &Campaign<'_>, listener: &dyn Listener) -> End
 /// The reproducer of a failed test judges only that test.
 fn seeds_of<'a>(campaign: &'a Campaign<'a>, pipeline: &'a Pipeline<'a>) -> Seeds<'a> {
     let mut seeds = Seeds::new(campaign, pipeline);
-    seeds.narrow = select_test;
+    seeds.narrow_reproducer = select_test;
     seeds
 }
 

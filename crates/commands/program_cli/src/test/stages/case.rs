@@ -2,7 +2,7 @@
 
 use seedstorm_campaign::campaign::Finding;
 use seedstorm_cli::pipeline::case::Case;
-use seedstorm_cli::pipeline::inspector::Known;
+use seedstorm_cli::pipeline::inspector::KnownCause;
 
 /// What has failed.
 pub(super) enum Kind {
@@ -20,7 +20,7 @@ pub(super) struct SuiteCase {
     /// Whether it has failed more than once.
     pub(super) is_repeated: bool,
     /// What other runs have shown, if it fails in every run without faults.
-    pub(super) known: Option<Known>,
+    pub(super) known: Option<KnownCause>,
 }
 
 impl SuiteCase {

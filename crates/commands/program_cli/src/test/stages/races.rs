@@ -8,7 +8,7 @@ use seedstorm_base::rng::Seed;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_campaign::campaign::ScenarioResults;
 use seedstorm_cli::pipeline::case::Pipeline;
-use seedstorm_cli::pipeline::inspector::Known;
+use seedstorm_cli::pipeline::inspector::KnownCause;
 use seedstorm_cli::pipeline::run_request::RunRequest;
 use seedstorm_cli::terminal::error::CliError;
 use seedstorm_cli::terminal::events::Event;
@@ -55,7 +55,7 @@ pub(super) fn find_races(
         let run = run_plan(pipeline, &scenario, plan)?;
         for (case, slow) in cases.iter_mut().zip(&mut slow).filter(|(case, _)| has_passed(case, &run.outcome)) {
             if slow.is_empty() {
-                case.known = Some(Known::PassesWith(Box::new(run.plan.clone())));
+                case.known = Some(KnownCause::PassesWith(Box::new(run.plan.clone())));
             }
             slow.push(&service.name);
         }
@@ -84,7 +84,7 @@ fn has_passed(case: &SuiteCase, outcome: &Outcome) -> bool {
 fn set_race(case: &mut SuiteCase, passes_if: String) {
     case.run.kept.why = Some(format!("a race: it fails in every run without faults, but passes if {passes_if}"));
     case.run.kept.passes_if = Some(passes_if);
-    case.known.take_if(|known| matches!(known, Known::AlwaysFails(_)));
+    case.known.take_if(|known| matches!(known, KnownCause::AlwaysFails(_)));
 }
 
 pub(super) fn run_plan(pipeline: &Pipeline<'_>, scenario: &Scenario, plan: FaultPlan) -> Result<FailingPlan, CliError> {

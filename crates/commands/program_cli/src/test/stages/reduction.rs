@@ -8,7 +8,7 @@ use seedstorm_base::rng::Seed;
 use seedstorm_campaign::campaign::ScenarioResults;
 use seedstorm_campaign::campaign::suite::{Disturbance, failures_of};
 use seedstorm_cli::pipeline::case::Pipeline;
-use seedstorm_cli::pipeline::inspector::Known;
+use seedstorm_cli::pipeline::inspector::KnownCause;
 use seedstorm_cli::pipeline::reproducer_file::reproducer_of;
 use seedstorm_cli::terminal::error::CliError;
 use seedstorm_cli::terminal::events::Event;
@@ -80,7 +80,7 @@ pub(super) fn classify_tests(
                 suspects.push((case, needed));
             } else {
                 set_cause(case, Disturbance::AlwaysFails);
-                case.known = Some(Known::AlwaysFails(made as usize));
+                case.known = Some(KnownCause::AlwaysFails(made as usize));
                 broken.push(case);
             }
         }
