@@ -4,6 +4,7 @@
 
 mod bad_input;
 mod files;
+mod verdicts;
 
 use serde_json::json;
 

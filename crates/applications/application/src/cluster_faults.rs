@@ -2,24 +2,33 @@
 //!
 //! They last long enough for the other nodes to elect a leader and to accept writes. With all kinds at once, a store
 //! would hardly ever have a quorum, and a node that cannot restart would end every run. So the seeds take turns among
-//! mixtures of a few kinds.
+//! mixtures of a few kinds. The first begins with the worst cut of the rehearsal, for as long as a failover takes.
 
-use seedstorm_base::ids::NodeSet;
+use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::json;
-use seedstorm_base::rng::{RandomSource, Seed};
+use seedstorm_base::rng::{RandomSource, RngKey, Seed};
+use seedstorm_base::time::Span;
 use seedstorm_kernel::scenario::{Scenario, ScenarioError, parse_settings};
-use seedstorm_model::fault::FaultPlan;
+use seedstorm_model::fault::links::Cut;
+use seedstorm_model::fault::{FaultEntry, FaultKind, FaultPlan};
 use serde_json::{Value, json};
 
 use crate::presets::{aim, is_exposed};
-use crate::settings::FaultLevel;
-use crate::spec::{Application, Role, Service};
+use crate::settings::{Failover, FaultLevel};
+use crate::spec::{Application, COLD_START, Role, Service};
 use crate::stored;
 
 /// How many mixtures there are.
 pub const MIXTURES: u64 = 7;
 /// In one of this many runs, partitions also cut the links of the clients.
 const CUTS_CLIENTS_EVERY: u64 = 5;
+
+/// The id of the cut with which the first mixture begins, and the start of those of a restart of all nodes.
+pub const REHEARSED_CUT: &str = "rehearsed-cut";
+const COLD_STARTS: &str = "cold-start";
+/// How long that cut lasts at least, and how long a restart of all nodes leaves them down.
+const SHORTEST_CUT: Span = Span::secs(5);
+const DOWN: Span = Span::ms(500);
 
 /// The faults of a mixture. The most productive ones come first.
 fn mixture(number: u64) -> Value {
@@ -45,6 +54,55 @@ fn mixture(number: u64) -> Value {
     }
 }
 
+/// Whether the mixture of this seed restarts all nodes together.
+#[must_use]
+pub fn has_cold_starts(seed: Seed) -> bool {
+    mixture(seed.0 % MIXTURES).get("power").is_some()
+}
+
+/// The links that separate a node from all machines but those of the clients.
+pub(crate) fn isolation(application: &Application, node: NodeId) -> [Cut; 2] {
+    let others = application.services.iter().filter(|it| it.role != Role::Clients && it.node != node);
+    let (alone, others): (NodeSet, NodeSet) = ([node].into_iter().collect(), others.map(|it| it.node).collect());
+    [Cut { from: alone.clone(), to: others.clone() }, Cut { from: others, to: alone }]
+}
+
+/// Adds the worst cut of the rehearsal, and makes the run long enough for it and for some further faults.
+fn add_rehearsed_cut(scenario: &mut Scenario, application: &Application) -> Result<(), ScenarioError> {
+    let settings = application.shared_settings();
+    let promised = settings.failover.and_then(Failover::time);
+    let Some(cut) = settings.rehearsal.as_ref().and_then(|rehearsal| rehearsal.worst_cut(promised)) else {
+        return Ok(());
+    };
+    let Some(server) = application.services.iter().find(|service| service.name == cut.node) else { return Ok(()) };
+    // Without a failover, there is nothing to wait for, unless one is promised.
+    let delay = if cut.served.is_some() || promised.is_some() { cut.delay } else { Span::secs(1) };
+    let for_failover = cut.served.map_or(Span::ZERO, |probe| Span::ms(probe.after.0 / Span::ms(1).0 * 3 / 2));
+    let lasts = SHORTEST_CUT.max(for_failover).max(promised.map_or(Span::ZERO, |time| time + Span::secs(1)));
+    let boot = scenario.boot.map_or(Span::ZERO, |boot| boot.lasts);
+    let (at, half) = (boot + delay, Span((scenario.run_for - boot).0 / 2));
+    scenario.run_for = scenario.run_for.max(at + lasts + half);
+    let kind = json!({ "partition": { "links": { "cut": isolation(application, server.node) } } });
+    let entry = json!({ "id": REHEARSED_CUT, "at": at, "lasts": lasts, "kind": kind });
+    scenario.faults.timeline.push(parse_settings(&entry, "faults")?);
+    Ok(())
+}
+
+/// Kills all nodes together, once in each half of the run. That takes the place of power failures.
+fn add_cold_starts(scenario: &mut Scenario, application: &Application, seed: Seed) -> Result<(), ScenarioError> {
+    let boot = scenario.boot.map_or(Span::ZERO, |boot| boot.lasts);
+    let (half, mut random) = ((scenario.run_for - boot).0 / 2, RngKey::new(seed).fold_in_str(COLD_STARTS).stream());
+    for round in 0..2 {
+        let at = boot + Span(round * half + half / 4 + random.below(half / 2 + 1));
+        for Service { node, name, .. } in application.services.iter().filter(|it| is_exposed(it, "kill")) {
+            let id = format!("{COLD_STARTS}-{name}-{round}");
+            let entry = json!({ "id": id, "at": at, "lasts": DOWN, "who": node, "kind": { "kill": {} } });
+            scenario.faults.timeline.push(parse_settings(&entry, "faults")?);
+        }
+    }
+    Ok(())
+}
+
 /// Replaces the level `cluster` with the faults of this seed. Returns whether the scenario has changed.
 ///
 /// # Errors
@@ -58,9 +116,13 @@ pub fn narrow(scenario: &mut Scenario, seed: Seed) -> Result<bool, ScenarioError
     let application = Application::of(scenario)?;
     let servers = application.services.iter().filter(|it| it.role == Role::Server && is_exposed(it, "partition"));
     let servers: Vec<&Service> = servers.collect();
+    let is_allowed = |kind| application.services.iter().any(|service| is_exposed(service, kind));
     let aimed = |turn: u64| {
         let Value::Object(mut kinds) = mixture((seed.0 % MIXTURES + turn) % MIXTURES) else { return None };
-        if !application.services.iter().any(|service| is_exposed(service, "crash")) {
+        if !is_allowed(COLD_START) {
+            kinds.remove("power");
+        }
+        if !is_allowed("crash") {
             let crash = kinds.remove("crash");
             kinds.extend(crash.map(|spec| ("kill".to_owned(), spec)));
         }
@@ -83,11 +145,30 @@ pub fn narrow(scenario: &mut Scenario, seed: Seed) -> Result<bool, ScenarioError
         kinds.extend(stated);
     }
     scenario.faults = parse_settings(&Value::Object(kinds), "faults")?;
+    if seed.0.is_multiple_of(MIXTURES) {
+        add_rehearsed_cut(scenario, &application)?;
+    }
+    if has_cold_starts(seed) && is_allowed(COLD_START) && !is_allowed("power") {
+        add_cold_starts(scenario, &application, seed)?;
+    }
     Ok(true)
 }
 
-/// In most plans, takes the clients of a store out of its random partitions, so that they reach an isolated node.
-pub fn spare_clients(plan: &mut FaultPlan, application: &Application) {
+/// Corrects the random partitions of a store, unless its scenario has a timeline of the user.
+pub fn correct_partitions(plan: &mut FaultPlan, scenario: &Scenario, application: &Application) {
+    let is_own = |entry: &FaultEntry| entry.id == REHEARSED_CUT || entry.id.starts_with(COLD_STARTS);
+    if !scenario.faults.timeline.iter().all(is_own) {
+        return;
+    }
+    // Another partition could prevent the failover.
+    let cut = plan.timeline.iter().find(|entry| entry.id == REHEARSED_CUT);
+    let cut_ends = cut.and_then(|cut| Some(cut.at? + cut.lasts?));
+    plan.timeline.retain(|entry| is_own(entry) || entry.kind.kind() != FaultKind::Partition || entry.at >= cut_ends);
+    spare_clients(plan, application);
+}
+
+/// In most plans, takes the clients out of the partitions, so that they reach an isolated node.
+fn spare_clients(plan: &mut FaultPlan, application: &Application) {
     if plan.entry_rng("clients").stream().below(CUTS_CLIENTS_EVERY) == 0 {
         return;
     }
@@ -128,6 +209,25 @@ mod tests {
         let all = kinds(3, &[]);
         assert_eq!(all.iter().flatten().collect::<BTreeSet<_>>().len(), 6);
         assert!(all.contains(&BTreeSet::from(["partition", "pause"])));
+    }
+
+    #[test]
+    fn without_power_failures_all_nodes_still_restart_together_unless_that_is_left_out_too() {
+        let kills = |exempt: &[&str], seed| {
+            let stated = json!({
+                "seedstorm": 1, "protocol": "program", "nodes": { "server": 3 },
+                "params": { "fault_level": "cluster", "exempt": exempt },
+            });
+            let mut scenario: Scenario = json::from_value(&stated).unwrap();
+            narrow(&mut scenario, Seed(seed)).unwrap();
+            let times: BTreeSet<_> = scenario.faults.timeline.iter().map(|entry| entry.at).collect();
+            (scenario.faults.timeline.len(), times.len(), scenario.faults.power.is_some())
+        };
+        assert_eq!(
+            [kills(&[], 1), kills(&["power"], 1), kills(&["power"], 3)],
+            [(0, 0, true), (6, 2, false), (0, 0, false)]
+        );
+        assert_eq!([kills(&[COLD_START], 1), kills(&["kill"], 1)], [(0, 0, false); 2]);
     }
 
     #[test]

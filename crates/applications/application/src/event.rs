@@ -2,11 +2,14 @@
 
 use std::fmt;
 
+use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Span;
 use seedstorm_model::failure::{Exit, LoopingProgram, TestCase};
-use seedstorm_model::orchestrator::AssertionKind;
+use seedstorm_model::orchestrator::{AssertionKind, Awaited};
 use seedstorm_proxy::Opening;
 use seedstorm_suite::{Reason, Report, TestProgress};
+
+use crate::store::{Probe, Step, Survey};
 
 /// Identifies a command that the lifecycle has started.
 pub type CommandId = u32;
@@ -51,6 +54,68 @@ pub enum Order {
     Freeze,
     /// Ends that.
     Thaw,
+    /// An instruction for the clients of a store.
+    Store(StoreOrder),
+}
+
+/// An instruction for the clients of a replicated store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StoreOrder {
+    /// A step of the rehearsal has begun.
+    Rehearse(Step),
+    /// A server is cut off. The clients find out whether the others serve, and report [`StoreEvent::Probed`].
+    Probe {
+        /// The server.
+        node: NodeId,
+        /// How long the others may take.
+        limit: Span,
+        /// Whether the result counts for the verdict.
+        is_counted: bool,
+    },
+    /// This server need not recover, because it has stopped for good.
+    Exempt(NodeId),
+    /// The faults have stopped, and the store has this much time to recover.
+    Recover(Span),
+}
+
+/// How far a store has recovered after the faults.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Recovery {
+    /// What it has yet to do.
+    pub awaited: Option<Awaited>,
+    /// The server that has taken a write, once nothing else is awaited.
+    pub writer: Option<NodeId>,
+    /// Whether clients need the run to go on for their last reads.
+    pub is_reading: bool,
+}
+
+/// What the clients of a replicated store report.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum StoreEvent {
+    /// How the servers have served without the one that is cut off, or else their last answers.
+    Probed(Result<Probe, Vec<String>>),
+    /// The clients need to reach this cut-off server now.
+    LetsClientsReach(NodeId),
+    /// They have seen enough of the cut of the rehearsal.
+    CutMayEnd,
+    /// The step of the rehearsal is over.
+    Rehearsed {
+        /// Their survey after the cut, if the store has served again.
+        survey: Option<Box<Survey>>,
+        /// Whether an acknowledged write of the cut was missing then.
+        has_lost_writes: bool,
+    },
+    /// The recovery has got further.
+    Recovery(Recovery),
+    /// An answer with a successful status has no known meaning.
+    Unrecognised {
+        /// A text that is equal for all answers of its form.
+        outline: String,
+        /// The answer with its request.
+        example: String,
+    },
+    /// This server lacks an acknowledged write, although the time for the recovery is up.
+    Lacks(NodeId),
 }
 
 /// The program of a service has exited.
@@ -144,8 +209,11 @@ pub enum Event {
     UsesSdk,
     /// A program reports that the setup is complete.
     SetupComplete,
-    /// The clients on a node are ready for the load, or else say what they have tried.
-    WarmedUp(Result<(), WarmUpFailure>),
+    /// The clients on a node are ready for the load, with their survey if they have made one, or else say what they
+    /// have tried.
+    WarmedUp(Result<Option<Box<Survey>>, WarmUpFailure>),
+    /// A report of the clients of a store.
+    Store(StoreEvent),
     /// A program asks for a period without faults.
     StopFaults(Span),
     /// A program pauses the faults (`true`), or lets them go on (`false`).

@@ -18,6 +18,7 @@ pub mod secrets;
 pub mod settings;
 pub mod shrunk;
 pub mod spec;
+pub mod store;
 pub mod stored;
 pub mod trial;
 pub mod withheld;

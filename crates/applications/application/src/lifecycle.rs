@@ -11,6 +11,7 @@
 
 mod agenda;
 mod assertions;
+mod conclusion;
 mod exits;
 mod fault_control;
 mod last_test;
@@ -23,6 +24,7 @@ mod selection;
 mod services;
 mod stepping;
 mod stopped;
+mod store;
 mod suite;
 mod test_clock;
 mod test_runs;
@@ -35,18 +37,18 @@ mod warm_up;
 
 use std::rc::Rc;
 
-use seedstorm_base::ids::NodeId;
+use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_model::failure::{LoopingProgram, PROGRESS};
 use seedstorm_model::fault::{FaultKind, FaultPlan};
-use seedstorm_model::orchestrator::{Action, AssertionKind, Conclusion, Transit};
+use seedstorm_model::orchestrator::{Action, Awaited, Transit};
 use seedstorm_model::process::capture::PacketContent;
-use seedstorm_model::property::measure::{Measure, Reading};
 use seedstorm_model::property::{Phase, WorldEvent};
 
 use crate::event::{CommandId, Event, Order};
 use crate::spec::{Application, Role, StartUp};
+use crate::store::Step;
 use agenda::Agenda;
 use assertions::Reports;
 use fault_control::FaultControl;
@@ -59,6 +61,8 @@ pub(crate) use selection::DEFAULT_TIMEOUT;
 pub use services::RECOVERY;
 use services::Services;
 use stepping::Stepped;
+pub use store::FAILOVER;
+use store::StoreTest;
 use test_clock::Activity;
 use test_runs::TestRuns;
 #[cfg(test)]
@@ -87,6 +91,8 @@ pub enum Purpose {
     Check,
     /// To learn how the application behaves without faults. What does not finish in time is a mistake in the scenario.
     Trial,
+    /// To learn what a replicated store does without one of its servers.
+    Rehearsal(Step),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -114,6 +120,7 @@ pub struct Lifecycle {
     requests: Requests,
     stepped: Option<Stepped>,
     warm_up: Option<WarmUp>,
+    store: Option<Box<StoreTest>>,
     measuring: Option<Box<Measuring>>,
     triggers: Option<Box<Triggers>>,
     last_test: LastTest,
@@ -142,6 +149,7 @@ impl Lifecycle {
             requests: Requests::new(&application, plan),
             stepped: Stepped::of(&application),
             warm_up: WarmUp::of(&application),
+            store: StoreTest::of(&application, plan, purpose),
             measuring: Measuring::of(&application, purpose),
             triggers: Triggers::of(&application, plan),
             last_test: LastTest::default(),
@@ -186,7 +194,8 @@ impl Lifecycle {
             Event::SetupComplete if self.is_orchestrated() && !self.tests.runs_on(node) => {
                 self.agenda.report.is_set_up = true;
             }
-            Event::WarmedUp(result) => self.warm_up.iter_mut().for_each(|it| it.on_result(now, result)),
+            Event::WarmedUp(result) => self.warm_up.iter_mut().for_each(|it| it.on_result(result, &mut self.agenda)),
+            Event::Store(event) => self.store.iter_mut().for_each(|it| it.on_event(node, event, &mut self.agenda)),
             Event::SuiteReady(id) => self.on_suite_ready(*id),
             Event::TestProgress(progress) => {
                 self.show_progress_to_triggers(node, progress);
@@ -346,6 +355,33 @@ impl Lifecycle {
         self.has_had_faults = true;
         self.measuring.iter_mut().for_each(|it| it.meter.on_fault(now, kind, lasts));
         self.tests.suite.outages.add(now, kind, lasts);
+        self.tell_store(now, |store, agenda| store.on_fault(kind, agenda));
+    }
+
+    /// The faults have stopped, and the nodes of the `core` must recover `within` this time.
+    pub fn on_heal(&mut self, now: Time, core: &NodeSet, within: Span) {
+        self.tell_store(now, |store, agenda| store.on_heal(core, within, agenda));
+    }
+
+    /// What a store has yet to do after the faults.
+    #[must_use]
+    pub fn awaited(&self) -> Option<Awaited> {
+        self.store.as_ref()?.awaited()
+    }
+
+    /// The system has recovered.
+    pub fn on_recovery(&mut self, now: Time) {
+        self.tell_store(now, StoreTest::on_recovery);
+    }
+
+    fn tell_store(&mut self, now: Time, tell: impl FnOnce(&mut StoreTest, &mut Agenda)) {
+        if let Some(store) = &mut self.store {
+            self.agenda.now = now;
+            tell(store, &mut self.agenda);
+            if !self.agenda.actions.is_empty() {
+                self.agenda.wake(now);
+            }
+        }
     }
 
     /// The run of a suite ends with its tests, unless a fault has done more than to delay something.
@@ -395,6 +431,9 @@ impl Lifecycle {
             self.tests.resume_suites(faults_begin, &mut self.agenda);
         }
         self.faults.work(&mut self.agenda);
+        if let Some(store) = self.store.as_mut().filter(|_| self.stage >= Stage::Faults) {
+            store.work(&mut self.agenda);
+        }
         self.work_on_requests();
         self.work_on_measurement();
         match self.agenda.mistake.take() {
@@ -527,65 +566,6 @@ impl Lifecycle {
     /// Whether the run must go on.
     #[must_use]
     pub fn is_busy(&self) -> bool {
-        self.stage != Stage::Done
-    }
-
-    /// What the run has shown so far about the behaviour of the application.
-    #[must_use]
-    pub fn trial_report(&self) -> TrialReport {
-        let is_service = |&node: &NodeId| self.application.service(node).role != Role::Test;
-        let profile = self.measuring.as_ref().map(|it| it.profile()).unwrap_or_default();
-        TrialReport {
-            uses_sdk: self.reports.with_sdk.iter().any(is_service),
-            ports: self.services.ports.clone(),
-            traffic: TrafficReport { profile, ..self.traffic.report.clone() },
-            ..self.agenda.report.clone()
-        }
-    }
-
-    /// The results of the run so far.
-    #[must_use]
-    pub fn conclusion(&self) -> Conclusion {
-        let mut conclusion = self.reports.conclusion();
-        conclusion.tests.clone_from(&self.tests.suite.reported);
-        match self.stepper() {
-            Some(stepper) => {
-                conclusion.violation = stepper.violation().or(conclusion.violation);
-                // The command is stopped early or repeated, so its exit says nothing.
-                conclusion.assertions.retain(|_, it| it.kind != AssertionKind::Test);
-            }
-            None => self.tests.suite.conclude(self.application.shared_settings(), &mut conclusion),
-        }
-        if let Some(measuring) = &self.measuring {
-            measuring.conclude(&mut conclusion);
-            conclusion.violation = self.agenda.violation.clone().or(conclusion.violation);
-        }
-        if self.agenda.is_trial() {
-            // A failed assertion would hide how the run has ended.
-            conclusion.violation = None;
-        }
-        if self.application.has_healthchecks() && self.stage == Stage::Done && self.checks_recovery() {
-            conclusion.recovery = self.services.recovery();
-        }
-        conclusion.restarts = self.services.restarts.values().cloned().collect();
-        conclusion.notes.extend(self.tests.notes());
-        self.conclude_triggers(&mut conclusion);
-        conclusion.notes.extend(self.services.ports.notes(&self.application, self.agenda.has_failed));
-        conclusion.notes.extend(self.faults.note.clone());
-        conclusion.notes.extend(self.requests.notes(&self.application, self.agenda.has_failed));
-        conclusion.is_unconnected =
-            self.is_orchestrated() && self.application.services.len() > 1 && !self.has_connection;
-        conclusion.unused_services = self.services.ports.unused_services(&self.application);
-        let TrialReport { ready, test_time, .. } = self.agenda.report;
-        if self.is_orchestrated() {
-            let times = Reading::Times(Vec::from_iter(ready.map(|at| at.since(Time::ZERO))));
-            conclusion.measures.push(Measure::new("time_to_ready", "the time until all services were ready", times));
-        }
-        if self.application.has_tests() {
-            let test_time = self.measuring.as_ref().and_then(|it| it.test_time).or(test_time);
-            let times = Reading::Times(Vec::from_iter(test_time));
-            conclusion.measures.push(Measure::new("test_time", "the time of the longest test that runs once", times));
-        }
-        conclusion
+        self.stage != Stage::Done || self.store.as_ref().is_some_and(|store| store.is_busy())
     }
 }

@@ -3,7 +3,9 @@
 //! The comments on the fields are also the reference in the guide.
 
 mod clients;
+mod defaults;
 mod docker;
+mod failover;
 mod fault_period;
 mod health;
 mod image;
@@ -24,8 +26,10 @@ use seedstorm_base::time::Span;
 use seedstorm_oracle::experiment::Stepping;
 use serde::{Deserialize, Serialize};
 
+use crate::store::Rehearsal;
 pub use clients::{ClientKind, HttpRequests, Servers, Sql, Status};
 pub use docker::{Docker, MountOptions};
+pub use failover::Failover;
 pub use fault_period::{QuietAfter, Traffic};
 pub use health::{DockerHealthcheck, Healthcheck};
 pub use image::*;
@@ -274,6 +278,15 @@ pub struct Settings {
     /// has only the delays of a busy machine. A kind of fault under `faults` replaces the same kind in the preset.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub fault_level: Option<FaultLevel>,
+    /// For the client `requests`: the time within which the store promises to serve without any one server, such as
+    /// "5s". With "none", it is not meant to fail over, and gets no warning about that.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "schema", schemars(with = "Option<String>"))]
+    pub failover: Option<Failover>,
+    /// What the rehearsal of such a store has shown. seedstorm sets this field itself.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "schema", schemars(with = "Option<serde_json::Map<String, serde_json::Value>>"))]
+    pub rehearsal: Option<Box<Rehearsal>>,
     /// Whether every fifth seed of the levels "default" and "harsh" ends with a partition of 60 to 90 seconds, and as
     /// long again to recover. This applies only if all tests run after the faults. Default: true, unless the scenario
     /// states `run_for` or the length of its `boot`.
@@ -295,7 +308,7 @@ pub struct Settings {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub start_date: Option<String>,
     /// The kinds of fault that skip this group unless their `who` names it, such as `["pause"]` or `["all"]`. "kill"
-    /// stands for every kind of fault that ends the program.
+    /// stands for every kind of fault that ends the program, and "cold_start" for a restart of all nodes of a store.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub exempt: Vec<String>,
     /// The project directory, against which relative host paths are resolved. In YAML, this setting is relative to the
@@ -443,116 +456,6 @@ pub struct Settings {
     /// reproducers.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub image_digests: BTreeMap<String, ImageDigests>,
-}
-
-impl Default for Settings {
-    // Long function: it has one line for each setting.
-    fn default() -> Self {
-        Self {
-            command: String::new(),
-            install: String::new(),
-            env: BTreeMap::new(),
-            files: BTreeMap::new(),
-            read_only: Vec::new(),
-            names: Vec::new(),
-            client: ClientKind::default(),
-            sql: Sql::default(),
-            port: 0,
-            plain_reads: false,
-            facts: BTreeMap::new(),
-            logs: Vec::new(),
-            status: BTreeMap::new(),
-            processors: PROCESSORS,
-            cpu: None,
-            limits: None,
-            user: None,
-            strict: false,
-            system_calls: BTreeMap::new(),
-            compute_limit: None,
-            work_limit: None,
-            reading_limit: None,
-            may_spin: None,
-            timer_slack: None,
-            strace: false,
-            shortcuts: true,
-            installed: None,
-            bugs: BTreeMap::new(),
-            servers: None,
-            depends_on: BTreeMap::new(),
-            start_delay: None,
-            healthcheck: None,
-            compose_healthcheck: None,
-            wait_for_ports: None,
-            driver: None,
-            job: false,
-            restart: None,
-            fail_on_exit: false,
-            test: None,
-            test_by_name: false,
-            tests: Vec::new(),
-            test_timeout: None,
-            suite: false,
-            only_test: None,
-            last_test: None,
-            short_trial: false,
-            trial_tests: None,
-            short_first_seed: false,
-            large_suite: None,
-            run_tests: None,
-            stepping: None,
-            measure: None,
-            suite_starts_at: None,
-            wait_for_setup: false,
-            fault_level: None,
-            long_partitions: None,
-            quiet_after: None,
-            traffic: None,
-            kill_within: None,
-            start_date: None,
-            exempt: Vec::new(),
-            project: None,
-            project_file: None,
-            compose: None,
-            secrets: BTreeMap::new(),
-            after_trial: None,
-            from_host: None,
-            start_order: None,
-            containers: false,
-            docker: None,
-            late_handshakes: false,
-            working_dir: None,
-            path: Vec::new(),
-            mounts: Vec::new(),
-            directories: Vec::new(),
-            tmpfs: Vec::new(),
-            nocopy: Vec::new(),
-            read_only_directories: Vec::new(),
-            image_volumes_from: Vec::new(),
-            read_only_root: false,
-            ulimits: BTreeMap::new(),
-            init: None,
-            tty: false,
-            stdin_open: false,
-            stop_signal: None,
-            stop_grace_period: None,
-            hostname: None,
-            address: None,
-            networks: BTreeMap::new(),
-            extra_hosts: BTreeMap::new(),
-            project_name: None,
-            host_gateway: Vec::new(),
-            published_ports: Vec::new(),
-            network_mode: None,
-            shared_volumes: Vec::new(),
-            group_add: Vec::new(),
-            image: None,
-            entrypoint: None,
-            build: None,
-            pull_policy: None,
-            image_sources: BTreeMap::new(),
-            image_digests: BTreeMap::new(),
-        }
-    }
 }
 
 /// What changes for each server while a bug is injected.

@@ -17,6 +17,8 @@ use crate::settings::{Dependency, Healthcheck, NetworkMode, Settings, Test, When
 pub const PROTOCOL: &str = seedstorm_kernel::runner::PROGRAM;
 /// The groups of that protocol. A scenario may add any number of its own.
 pub const GROUPS: &[&str] = &["client", "server", "*"];
+/// The name under `exempt` for a restart of all nodes of a store together.
+pub const COLD_START: &str = "cold_start";
 /// The index of the group `client` in a layout.
 pub const CLIENT_GROUP: usize = 0;
 /// The index of the group `server` in a layout.
@@ -189,7 +191,7 @@ impl Service {
     }
 
     fn check_settings(&self) -> Result<(), ParamError> {
-        let kinds = || FaultKind::ALL.iter().map(|kind| kind.name()).chain(["all"]);
+        let kinds = || FaultKind::ALL.iter().map(|kind| kind.name()).chain(["all", COLD_START]);
         if let Some(wrong) = self.settings.exempt.iter().find(|name| kinds().all(|kind| kind != *name)) {
             return Err(self.error("exempt", unknown_name(&format!("there is no fault {wrong:?}"), wrong, kinds())));
         }

@@ -6,9 +6,11 @@
 
 mod conditions;
 mod discovery;
+mod engine;
 mod fault_period;
 mod loopback;
 mod readiness;
+mod rehearsal;
 mod timing;
 
 use std::cell::Cell;
@@ -30,7 +32,8 @@ use crate::settings::{FaultLevel, When};
 use crate::spec::{Application, Role, StartUp};
 use crate::{long_partition, presets, stored};
 use discovery::Discovery;
-pub use discovery::{LoopLimits, PassedTrial, TrialRun, TrialRunner, TrialScope, possible_causes};
+pub use discovery::{PassedTrial, possible_causes};
+pub use engine::{LoopLimits, TrialRun, TrialRunner, TrialScope};
 use fault_period::{FaultPeriod, rounded_up};
 
 /// How long a kill waits at most for its program to write or send.
@@ -189,6 +192,7 @@ fn add_boot(
     stored::edit(&mut scenario.params, |settings| {
         settings.suite_starts_at = discovery.suite_starts_at.map(|at| at.since(Time::ZERO));
         settings.large_suite.clone_from(&discovery.large_suite);
+        settings.rehearsal.clone_from(&discovery.rehearsal);
         // Without these, a reproducer is the same whichever options have led to it.
         (settings.short_trial, settings.trial_tests) = (false, None);
         settings.short_first_seed &= discovery.is_partial();

@@ -5,11 +5,12 @@ pub(crate) mod programs;
 pub(crate) mod records;
 pub(crate) mod script;
 
-use seedstorm_application::event::Event;
+use seedstorm_application::event::Order;
 use seedstorm_base::ids::{NodeId, OpId};
 use seedstorm_base::rng::{RandomSource, Stream};
 use seedstorm_kv::kv::{Op, Reply};
 
+use crate::facts::fact::NodeFact;
 use crate::launch::cluster::Cluster;
 use crate::server::Server;
 use records::Records;
@@ -22,10 +23,10 @@ use records::Records;
 ///
 /// A client is never cloned, because a node of clients refuses to take a snapshot.
 pub(crate) trait Client {
-    /// Begins to get ready for the load. It is called only for a kind that
-    /// [needs a warm-up](seedstorm_application::settings::ClientKind::needs_warm_up), and the load waits until
-    /// [`go_on`](Self::go_on) returns [`Event::WarmedUp`].
-    fn warm_up(&mut self, _random: Stream) {}
+    /// Follows an order of the lifecycle. A kind that
+    /// [needs a warm-up](seedstorm_application::settings::ClientKind::needs_warm_up) begins it at [`Order::Start`], and
+    /// the load waits until it reports [`WarmedUp`](seedstorm_application::event::Event::WarmedUp).
+    fn on_order(&mut self, _order: Order, _random: Stream) {}
 
     /// Begins an attempt of an operation. An earlier attempt of the same client may have timed out without a reply.
     fn begin(&mut self, attempt: Attempt<'_>, machine: Option<&mut Server>, records: &mut Records);
@@ -70,7 +71,7 @@ impl Attempt<'_> {
 #[derive(Default)]
 pub(crate) struct Progress {
     pub(crate) replies: Vec<(OpId, Reply)>,
-    pub(crate) event: Option<Event>,
+    pub(crate) facts: Vec<NodeFact>,
     /// When they need another turn, even if no message arrives.
     pub(crate) wakes_at: Option<u64>,
 }

@@ -21,6 +21,7 @@ use seedstorm_kernel::scenario::{Scenario, ScenarioError};
 use seedstorm_kernel::sim::Outcome;
 use seedstorm_model::fault::FaultPlan;
 
+use crate::cluster::rehearsal;
 use crate::cluster::results::StoreTest;
 use crate::cluster::trial::CLUSTER_TIME;
 use crate::project::{self, COMPOSE_TIME, recheck, shrunk_file};
@@ -30,6 +31,12 @@ use crate::test::calls::{Reaimed, reaim};
 pub(crate) struct ProgramCampaigns;
 
 impl Stages for ProgramCampaigns {
+    /// Rehearses a store.
+    fn prepare(&self, job: &Job<'_>) -> Vec<String> {
+        let completed = StoreTest::of(&job.document).and_then(|_| rehearsal::complete(job));
+        completed.as_ref().map(rehearsal::notes).unwrap_or_default()
+    }
+
     fn run(&self, campaign: &Campaign<'_>, listener: &dyn Listener) -> Ended {
         let document = &campaign.job.document;
         if document.protocol() == Some(PROGRAM) && document.resolve(Seed(0)).is_ok_and(|it| stored::is_suite(&it)) {

@@ -4,6 +4,7 @@ mod args;
 mod host;
 mod nodes;
 mod ports;
+pub(crate) mod rehearsal;
 pub(crate) mod report;
 pub(crate) mod results;
 mod scenario;
@@ -56,7 +57,8 @@ fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Resul
         return Err(ports::advise(&trials, &cluster));
     }
     let (cluster, trial) = trials.first_passing(ports::assign(&trials, &cluster)?)?;
-    cluster.notes(args).iter().chain(&trial.notes).for_each(|note| console.print_note(note));
+    let rehearsed = rehearsal::notes(&trial.completed);
+    cluster.notes(args).iter().chain(&trial.notes).chain(&rehearsed).for_each(|note| console.print_note(note));
     if args.print {
         console.print_note("a scenario has no options such as --seeds or --corpus; give those to `gate`");
         console.write_stdout(&cluster.scenario(args));
@@ -67,7 +69,7 @@ fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Resul
     let corpus = options.corpus.as_deref().map(|folder| corpus::run(folder, (options.jobs, files), runners, console));
     let corpus = corpus.transpose()?.unwrap_or_default();
 
-    let time = options.time.or(options.own_time(job)).map(|time| time.saturating_sub(started.elapsed()));
+    let time = options.time.map(|time| time.saturating_sub(started.elapsed())).or(options.own_time(job));
     let seeds = options.seeds_of(job);
     let progress = Progress::over(options.requested_seeds(job).map(|_| seeds.end - seeds.start));
     let ended = stages::run(&options.campaign(job, time, files), &progress);

@@ -17,7 +17,7 @@ pub(crate) struct ProgramSections;
 impl SectionTypes for ProgramSections {
     fn of_job(&self, job: &Job<'_>) -> Sections {
         let mut sections = Sections::default();
-        if let Some(store) = StoreTest::of(&job.document) {
+        if let Some(store) = StoreTest::rehearsed(job) {
             sections.insert(StoreResults { store });
         }
         sections
@@ -52,6 +52,7 @@ impl ReportSections for ProgramSections {
         if test::report::applies(scenario) {
             test::report::reword(scenario, wording);
         }
+        wording.others += &cluster::report::clauses(scenario);
     }
 
     fn complete<'a>(&self, scenario: &'a ScenarioResults, report: &mut ScenarioReport<'a>) {
@@ -61,7 +62,8 @@ impl ReportSections for ProgramSections {
     }
 
     fn totals(&self, scenarios: &[ScenarioResults]) -> Option<String> {
-        test::report::totals(scenarios)
+        let parts = [test::report::totals(scenarios), cluster::report::failovers(scenarios)];
+        parts.into_iter().flatten().reduce(|one, other| format!("{one}, {other}"))
     }
 
     fn names_files(&self, scenario: &ScenarioResults) -> bool {

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::failure::ServiceRestarts;
+use crate::fault::links::Cut;
 use crate::fault::trigger::Occurrences;
 use crate::fault::{FaultEntry, FaultKind};
 use crate::process::Process;
@@ -30,6 +31,8 @@ pub enum Action {
     Instruct(NodeId),
     /// Ends all active faults, and restarts the nodes that are down.
     EndFaults,
+    /// Cuts these links, and restores those of the previous such action.
+    Cut(Vec<Cut>),
     /// Ends the safety phase now, before `run_for` has passed.
     Heal,
     /// Ends the safety phase when the active faults have ended.
@@ -40,6 +43,15 @@ pub enum Action {
     GiveUp(Violation),
     /// Ends the run at once as completed, without a check of liveness.
     Finish,
+}
+
+/// What a system has yet to do before it counts as recovered.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Awaited {
+    /// What is missing, such as `an answer from db1`.
+    pub what: String,
+    /// The nodes that it is expected from.
+    pub nodes: NodeSet,
 }
 
 /// What an orchestrator does to the traffic that it [intercepts](Orchestrator::intercept).
@@ -293,6 +305,14 @@ pub trait Orchestrator<P: Process> {
     fn is_busy(&self) -> bool;
     /// Its results so far.
     fn conclusion(&self) -> Conclusion;
+    /// A liveness phase begins, in which the nodes of the `core` must recover `within` this time.
+    fn on_heal(&mut self, _now: Time, _core: &NodeSet, _within: Span) {}
+    /// What it requires of a recovered system, and has not seen yet.
+    fn awaited(&self) -> Option<Awaited> {
+        None
+    }
+    /// The system has recovered.
+    fn on_recovery(&mut self, _now: Time) {}
     /// The containers that do not seem to be running, as this node sees them.
     fn stopped_for(&self, _node: NodeId, _now: Time) -> NodeSet {
         NodeSet::new()

@@ -9,6 +9,7 @@ use seedstorm_model::process::jitter::PointsByNode;
 use super::{Ports, TrafficReport};
 use crate::event::ProgramEnd;
 use crate::settings::TestProfile;
+use crate::store::StepReport;
 
 /// What a trial run has shown about an application.
 #[derive(Clone, Debug, Default)]
@@ -49,4 +50,6 @@ pub struct TrialReport {
     pub last_tried: Option<String>,
     /// Whether the tests may have sent a request whose calls can be broken.
     pub has_requests: bool,
+    /// What the clients of a store have seen.
+    pub store: StepReport,
 }

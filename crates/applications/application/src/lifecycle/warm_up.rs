@@ -12,6 +12,7 @@ use super::services::{LISTENS_SOON, RECOVERY};
 use crate::event::{Order, WarmUpFailure};
 use crate::settings::When;
 use crate::spec::{Application, Role, Service};
+use crate::store::Survey;
 
 /// How long the servers may take to listen on the ports of the clients, once all have started.
 const LISTENS_WITHIN: Span = Span::secs(20);
@@ -51,9 +52,12 @@ impl WarmUp {
         })
     }
 
-    pub(super) fn on_result(&mut self, now: Time, result: &Result<(), WarmUpFailure>) {
+    pub(super) fn on_result(&mut self, result: &Result<Option<Box<Survey>>, WarmUpFailure>, agenda: &mut Agenda) {
         match result {
-            Ok(()) => self.successes.push(now),
+            Ok(survey) => {
+                self.successes.push(agenda.now);
+                agenda.report.store.survey = survey.as_deref().filter(|_| agenda.is_trial()).cloned();
+            }
             Err(problem) => self.problem = Some(problem.clone()),
         }
     }

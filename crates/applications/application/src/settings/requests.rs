@@ -18,6 +18,14 @@ pub struct StoreRequests {
     /// The request that sets `{key}` to `{new}` if its value is `{old}`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cas: Option<String>,
+    /// A regular expression for the answers that acknowledge a write, in place of the learned forms. It matches the
+    /// status, a space and the body, as in `^200 .*"ok": true`. The status of a command is its exit code, and that of
+    /// Redis is `ok` or `error`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub acknowledged: Option<String>,
+    /// The same for the answers which say that a key has no value.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub missing: Option<String>,
 }
 
 /// How a request is sent.
@@ -114,6 +122,12 @@ impl StoreRequests {
                 return error("a quotation mark is not closed".to_owned());
             }
         }
+        for (field, pattern) in [("acknowledged", &self.acknowledged), ("missing", &self.missing)] {
+            if let Some(Err(why)) = pattern.as_deref().map(regex_lite::Regex::new) {
+                let message = format!("this is no regular expression: {why}");
+                return Err(ParamError::new(&format!("client.requests.{field}"), message));
+            }
+        }
         Ok(())
     }
 }
@@ -162,7 +176,8 @@ mod tests {
             ("set {key} {value}", "get {key}", "put", "SET in capitals"),
             ("ctl '{key} {value}", "ctl {key}", "put", "not closed"),
         ] {
-            let error = StoreRequests { put: put.into(), get: get.into(), cas: None }.check().unwrap_err();
+            let error =
+                StoreRequests { put: put.into(), get: get.into(), ..StoreRequests::default() }.check().unwrap_err();
             assert!(error.field.ends_with(field) && error.message.contains(why), "{put}: {}", error.message);
         }
     }

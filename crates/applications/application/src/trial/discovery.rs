@@ -17,13 +17,16 @@ use seedstorm_model::process::jitter::PointsByNode;
 use serde::{Deserialize, Serialize};
 use serde_json::Map;
 
+use super::engine::{LoopLimits, TrialRun, TrialRunner, TrialScope};
 use super::readiness::Readiness;
+use super::rehearsal::rehearse;
 use crate::event::ProgramEnd;
 use crate::large_suite::{self, LargeSuite};
 use crate::lifecycle::{TrafficReport, TrialReport};
 use crate::roles::{may_name_server, role_after_success};
-use crate::settings::{Driver, FaultLevel, Settings, When};
+use crate::settings::{Driver, FaultLevel, When};
 use crate::spec::{Application, Role, Service};
+use crate::store::{Rehearsal, Survey};
 use crate::stored;
 
 /// Under how many seeds a program must fail to start before that counts as a mistake in the scenario.
@@ -43,33 +46,6 @@ enum Extent {
     Times,
 }
 
-/// The engine that runs the programs of an application.
-pub trait TrialRunner {
-    /// Checks that this machine has the programs and files of an application.
-    ///
-    /// # Errors
-    /// The first one that is missing.
-    fn check_installed(&self, application: &Application) -> Result<(), ScenarioError>;
-
-    /// Runs a scenario without faults, as a [trial](crate::lifecycle::Purpose::Trial).
-    fn run_trial(&self, scenario: &Scenario, seed: Seed, scope: TrialScope) -> TrialRun;
-
-    /// The result that an earlier command has stored under this key, if nothing that its runs have seen has changed.
-    fn load_result(&self, key: &str, scenario: &Scenario) -> Option<String>;
-
-    /// Stores the result of the runs since the last call of [`load_result`](Self::load_result), under that key.
-    fn store_result(&self, result: &str);
-}
-
-/// How far a trial run goes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum TrialScope {
-    /// It ends with an error as soon as the first test could begin.
-    Services,
-    /// It runs the tests too.
-    Tests,
-}
-
 /// A trial run of this process in which every test and every assertion has passed.
 #[derive(Debug)]
 pub struct PassedTrial {
@@ -77,41 +53,6 @@ pub struct PassedTrial {
     pub outcome: Outcome,
     /// Whether its boot has sent no packet, so that a trial run with another latency shares all of it.
     pub has_silent_boot: bool,
-}
-
-/// The result of one trial run.
-pub struct TrialRun {
-    /// How the run has ended, or the mistake that has stopped it.
-    pub outcome: Result<Outcome, ScenarioError>,
-    /// What it has shown until then.
-    pub report: TrialReport,
-    /// The limits that leave enough room for the work of this run.
-    pub loop_limits: LoopLimits,
-    /// The missing features and the full disks that programs have met, as a clause for the user.
-    pub obstacles: Option<String>,
-}
-
-/// The limits beyond which work counts as an endless loop. `None` stands for the default.
-#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
-pub struct LoopLimits {
-    /// The setting `work_limit`.
-    pub work: Option<u64>,
-    /// The setting `reading_limit`.
-    pub readings: Option<u64>,
-    /// The setting `may_spin`.
-    pub may_spin: bool,
-}
-
-impl LoopLimits {
-    /// The limits of the trial run, which has nothing to compare its work with.
-    const OF_TRIAL: Self = Self { work: Some(10_000_000), readings: Some(100_000), may_spin: true };
-
-    /// Sets the limits that the user has not set.
-    pub(super) fn apply(self, settings: &mut Settings) {
-        settings.work_limit = settings.work_limit.or(self.work);
-        settings.reading_limit = settings.reading_limit.or(self.readings);
-        settings.may_spin.get_or_insert(self.may_spin);
-    }
 }
 
 /// What the trial runs have found out about an application.
@@ -136,6 +77,10 @@ pub(super) struct Discovery {
     pub(super) test_cases: u32,
     pub(super) large_suite: Option<Box<LargeSuite>>,
     pub(super) loop_limits: LoopLimits,
+    pub(super) rehearsal: Option<Box<Rehearsal>>,
+    /// The survey of a store, until its rehearsal takes it.
+    #[serde(skip)]
+    survey: Option<Survey>,
     #[serde(skip)]
     pub(super) passed: Option<Arc<PassedTrial>>,
 }
@@ -151,7 +96,15 @@ enum Setup {
 
 impl Discovery {
     pub(super) fn of(runner: &dyn TrialRunner, scenario: &Scenario) -> Result<Self, ScenarioError> {
-        Self::remembered(runner, Extent::Whole, scenario, &|scenario| discover(runner, scenario))
+        Self::remembered(runner, Extent::Whole, scenario, &|scenario| {
+            let mut found = discover(runner, scenario)?;
+            if let Some(survey) = found.survey.take() {
+                let mut calm = scenario.clone();
+                found.apply(&mut calm)?;
+                found.rehearsal = Some(Box::new(rehearse(runner, calm, found.ready, survey)?));
+            }
+            Ok(found)
+        })
     }
 
     /// Measures the times of a scenario whose roles and ports are known, in a single run.
@@ -229,6 +182,7 @@ impl Discovery {
         self.has_passed = outcome.violation.is_none();
         self.is_connected = application.services.len() > 1 && !outcome.unconnected;
         self.large_suite = LargeSuite::of(application, &report, self.test_cases as usize).map(Box::new);
+        self.survey = report.store.survey;
         self.traffic = report.traffic;
         self.delay_points = report.delay_points;
         // A run that chooses another template would wait in vain for a driver that nothing releases.
@@ -267,7 +221,7 @@ fn without_faults(scenario: &Scenario) -> Result<Scenario, ScenarioError> {
     calm.network.duplicate = Ratio::NEVER;
     // Any level has the programs started in their order, and all levels can share this trial.
     stored::edit(&mut calm.params, |settings| settings.fault_level = Some(FaultLevel::None))?;
-    stored::edit(&mut calm.params, |settings| settings.quiet_after = None)?;
+    stored::edit(&mut calm.params, |settings| (settings.quiet_after, settings.rehearsal) = (None, None))?;
     stored::edit(&mut calm.params, |settings| settings.measure = settings.measure.take().map(|_| Box::default()))?;
     stored::edit(&mut calm.params, |settings| LoopLimits::OF_TRIAL.apply(settings))?;
     Ok(calm)

@@ -4,7 +4,9 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use seedstorm_application::event::Event;
-use seedstorm_application::lifecycle::{Lifecycle, Purpose, RECOVERY};
+use seedstorm_application::lifecycle::{FAILOVER, Lifecycle, Purpose, RECOVERY};
+use seedstorm_application::settings::Failover;
+use seedstorm_application::store::{FAILED_OVER, SERVED_WITHOUT_NODE};
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_history::operations::History;
@@ -13,7 +15,7 @@ use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_kv::kv::{Op, Reply};
 use seedstorm_machine::net::Segment;
 use seedstorm_model::fault::{FaultEntry, FaultKind, FaultPlan};
-use seedstorm_model::orchestrator::{Action, Conclusion, Intervention, Orchestrator, Transit, TriggerSource};
+use seedstorm_model::orchestrator::{Action, Awaited, Conclusion, Intervention, Orchestrator, Transit, TriggerSource};
 use seedstorm_model::process::Process;
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Property, WorldEvent};
 
@@ -82,7 +84,7 @@ impl ProgramOrchestrator {
 
     fn report_trial(&self) {
         RunContext::with(|context| {
-            if context.purpose == Purpose::Trial {
+            if context.purpose != Purpose::Check {
                 let mut known = std::mem::take(&mut context.trial.sensitive_tests);
                 context.trial = self.lifecycle.trial_report();
                 known.extend(context.delays.sensitive_until(context.trial.test_time.unwrap_or_default()));
@@ -184,6 +186,18 @@ impl Orchestrator<Node> for ProgramOrchestrator {
         self.lifecycle.on_fault(now, kind, lasts);
     }
 
+    fn on_heal(&mut self, now: Time, core: &NodeSet, within: Span) {
+        self.lifecycle.on_heal(now, core, within);
+    }
+
+    fn awaited(&self) -> Option<Awaited> {
+        self.lifecycle.awaited()
+    }
+
+    fn on_recovery(&mut self, now: Time) {
+        self.lifecycle.on_recovery(now);
+    }
+
     fn due(&self) -> Option<Time> {
         self.lifecycle.due().into_iter().chain(self.client_booted).min()
     }
@@ -264,5 +278,29 @@ impl Property<Node> for Recovery {
 
     fn on_history(&mut self, now: Time, _: &History<Op, Reply>) -> (Time, Evaluation) {
         (now, Evaluation::Held)
+    }
+}
+
+/// The lifecycle checks the promised time of a failover. This property only counts the cuts in which it was kept.
+#[derive(Clone)]
+pub(crate) struct PromisedFailover;
+
+impl Property<Node> for PromisedFailover {
+    const NAME: &'static str = FAILOVER;
+    const ABOUT: &'static str = "while one server of a store is cut off, the others serve within the promised time";
+
+    fn applies(config: &Config) -> bool {
+        config.settings.failover.and_then(Failover::time).is_some()
+    }
+
+    fn new(_: &Config, _: &ClusterLayout) -> Self {
+        Self
+    }
+
+    fn on_fact(&mut self, _: EventContext, fact: &NodeFact) -> Evaluation {
+        match fact {
+            NodeFact::Reported(fact) if [FAILED_OVER, SERVED_WITHOUT_NODE].contains(&&*fact.name) => Evaluation::Held,
+            _ => Evaluation::Skip,
+        }
     }
 }

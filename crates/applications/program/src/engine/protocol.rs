@@ -23,7 +23,7 @@ use seedstorm_operations::{Durable, Judgement, Linearizable, Params, Promise, Re
 use crate::clients::script::Script;
 use crate::engine::check::{ElectionSafety, LogMatching, MonotoneTerms};
 use crate::engine::live;
-use crate::engine::orchestrator::{ProgramOrchestrator, Recovery};
+use crate::engine::orchestrator::{ProgramOrchestrator, PromisedFailover, Recovery};
 use crate::engine::runner::{ProgramRunner, all_settings};
 use crate::engine::served::AllServersServe;
 use crate::facts::declared_facts;
@@ -45,8 +45,17 @@ struct AnyProgram;
 
 impl Protocol for AnyProgram {
     type Node = Node;
-    type Checks =
-        (ElectionSafety, MonotoneTerms, LogMatching, Linearizable, ValidHistory, AllServersServe, Recovery, Durable);
+    type Checks = (
+        ElectionSafety,
+        MonotoneTerms,
+        LogMatching,
+        Linearizable,
+        ValidHistory,
+        AllServersServe,
+        Recovery,
+        Durable,
+        PromisedFailover,
+    );
     type Workload = Requests;
     type Params = Settings;
 
@@ -64,6 +73,8 @@ impl Protocol for AnyProgram {
         "servers",
         "containers",
         "fault_level",
+        "failover",
+        "rehearsal",
         "long_partitions",
         "quiet_after",
         "traffic",
@@ -110,6 +121,9 @@ impl Protocol for AnyProgram {
         }
         if !(1..=64).contains(&settings.processors) {
             return Err(ParamError::new("processors", "a machine has from 1 to 64 processors"));
+        }
+        if settings.failover.is_some() && settings.store_requests().is_none() {
+            return Err(ParamError::new("failover", "this applies only to the client `requests`; remove this setting"));
         }
         Hosts::check_names(&settings.names)?;
         settings.store_requests().map_or(Ok(()), StoreRequests::check)?;
@@ -188,8 +202,9 @@ impl Protocol for AnyProgram {
             .then(|| candidates.clone())
     }
 
-    fn bound(_: &Config, healed: &HealedTiming) -> Span {
-        seedstorm_search::branch::recovery_bound(healed.run_for)
+    fn bound(config: &Config, healed: &HealedTiming) -> Span {
+        let of_store = config.settings.rehearsal.as_ref().map_or(Span::ZERO, |rehearsal| rehearsal.recovery_time());
+        seedstorm_search::branch::recovery_bound(healed.run_for).max(of_store)
     }
 }
 

@@ -97,8 +97,8 @@ impl ProgramRunner {
         {
             apply_grace_periods(&mut plan, &application);
         }
-        if scenario.faults.timeline.is_empty() && stored::read(&scenario.params)?.store_requests().is_some() {
-            cluster_faults::spare_clients(&mut plan, &Application::of(scenario)?);
+        if stored::read(&scenario.params)?.store_requests().is_some() {
+            cluster_faults::correct_partitions(&mut plan, scenario, &Application::of(scenario)?);
         }
         if let Some(times) = times {
             times.move_to_traffic(&mut plan);

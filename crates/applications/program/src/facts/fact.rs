@@ -4,7 +4,7 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 
 use regex_lite::{Captures, Regex};
-use seedstorm_application::event::{CommandEnd, Evaluation, Event, ProgramEnd};
+use seedstorm_application::event::{CommandEnd, Evaluation, Event, ProgramEnd, StoreEvent};
 use seedstorm_base::rng::content_hash;
 use seedstorm_kernel::capture;
 use seedstorm_model::process::capture::{LifecycleEvent, NodeEvent};
@@ -97,6 +97,18 @@ impl NodeFact {
             Event::SetupComplete => ("SetupComplete", Vec::new()),
             // Digests cover this name.
             Event::WarmedUp(result) => ("StoreTried", vec![result.is_ok().to_string()]),
+            Event::Store(event) => {
+                let name = match event {
+                    StoreEvent::Probed(_) => "Probed",
+                    StoreEvent::LetsClientsReach(_) | StoreEvent::CutMayEnd | StoreEvent::Rehearsed { .. } => {
+                        "Rehearsal"
+                    }
+                    StoreEvent::Recovery(_) => "Recovery",
+                    StoreEvent::Unrecognised { .. } => "UnrecognisedAnswer",
+                    StoreEvent::Lacks(_) => "LacksWrite",
+                };
+                (name, Vec::new())
+            }
             Event::StopFaults(span) => ("StopFaults", vec![span.to_string()]),
             Event::PauseFaults(is_paused) => ("PauseFaults", vec![is_paused.to_string()]),
             Event::Listening(ports) => ("Listening", ports.iter().map(u16::to_string).collect()),

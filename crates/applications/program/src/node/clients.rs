@@ -21,7 +21,6 @@ use crate::clients::client::{BuiltInClients, Network};
 use crate::clients::programs::ClientPrograms;
 use crate::clients::records::Records;
 use crate::clients::{Client, Progress};
-use crate::facts::fact::NodeFact;
 use crate::launch::placeholders::Placement;
 use crate::launch::program::Program;
 use crate::launch::programs;
@@ -117,8 +116,10 @@ impl Node {
     /// Lets the clients go on, and passes on what they have done.
     pub(super) fn serve_clients(&mut self, cause: Cause, io: &mut Io<'_, Self>) {
         let Self { role: Role::Clients(platform, client), alarm, records, volumes, .. } = self else { return };
-        if matches!(&cause, Cause::Orders(orders) if orders.contains(&Order::Start)) {
-            client.warm_up(RngKey::new(Seed(io.choose(u64::MAX))).stream());
+        if let Cause::Orders(orders) = &cause {
+            for &order in orders.iter().filter(|order| matches!(order, Order::Start | Order::Store(_))) {
+                client.on_order(order, RngKey::new(Seed(io.choose(u64::MAX))).stream());
+            }
         }
         let (now, conditions) = (io.now().0, io.conditions());
         let news = volumes.borrow_mut().sockets.take_news(io.me());
@@ -135,7 +136,7 @@ impl Node {
                 sockets().bound_ports = news.ports;
                 let is_paused = conditions.paused.is_some();
                 let progress = if is_paused { Progress::default() } else { client.go_on(now, None, records) };
-                progress.event.into_iter().for_each(|event| NodeFact::Event(event).report(io));
+                progress.facts.into_iter().for_each(|fact| fact.report(io));
                 pass_on(progress.replies, records, io);
                 alarm.end_turn(&mut sockets(), progress.wakes_at, Timer::Next, io);
             }
@@ -154,7 +155,7 @@ impl Node {
                 client.after_programs(machine);
                 volumes.borrow_mut().publish(io.me(), machine.publish_volumes());
                 let progress = client.go_on(now, Some(machine), records);
-                for fact in machine.take_node_facts().into_iter().chain(progress.event.map(NodeFact::Event)) {
+                for fact in machine.take_node_facts().into_iter().chain(progress.facts) {
                     fact.report(io);
                 }
                 let wakes_at = programs_wake_at.into_iter().chain(progress.wakes_at).min();

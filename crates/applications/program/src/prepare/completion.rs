@@ -5,12 +5,13 @@ use std::cell::RefCell;
 use seedstorm_application::lifecycle::Purpose;
 use seedstorm_application::shrunk;
 use seedstorm_application::spec::Application;
+use seedstorm_application::store::Step;
 use seedstorm_application::stored;
 use seedstorm_application::trial::{self, TrialRun, TrialRunner, TrialScope};
 use seedstorm_base::rng::{Seed, Seeds};
 use seedstorm_kernel::logs;
 use seedstorm_kernel::runner::{RunOptions, RunResult, Runner};
-use seedstorm_kernel::scenario::{Scenario, ScenarioError};
+use seedstorm_kernel::scenario::{Boot, Scenario, ScenarioError};
 use seedstorm_kernel::sim::PANIC;
 use seedstorm_model::fault::FaultPlan;
 use seedstorm_supervisor::HostInputs;
@@ -71,11 +72,24 @@ impl TrialRunner for Trials<'_> {
         let forks = Vec::from_iter(logs::reader().is_none().then_some(u64::MAX));
         let stops_before_tests = scope == TrialScope::Services;
         let context = RunContext { purpose: Purpose::Trial, forks, stops_before_tests, ..RunContext::default() };
+        self.run(scenario, plan, context)
+    }
+
+    fn run_step(&self, scenario: &Scenario, step: Step) -> TrialRun {
+        let boot = scenario.boot.map(Boot::planned);
+        let plan = FaultPlan { boot, ..FaultPlan::without_faults(Seeds::derive(Seed(0))) };
+        let context = run::context_for(scenario, &plan, &RunOptions::default());
+        self.run(scenario, plan, RunContext { purpose: Purpose::Rehearsal(step), ..context })
+    }
+}
+
+impl Trials<'_> {
+    fn run(&self, scenario: &Scenario, plan: FaultPlan, context: RunContext) -> TrialRun {
         let run = || self.runner.run(scenario, plan, RunOptions::default());
         let (mut result, context) = HostInputs::record(true, || context.enter(run));
         // Real time and the limits of the host can end a run too, and they may not do so next time.
         let has_known_end =
-            stops_before_tests && context.trial.tests_begin.is_some() || !context.trial.unhealthy.is_empty();
+            context.stops_before_tests && context.trial.tests_begin.is_some() || !context.trial.unhealthy.is_empty();
         let has_panicked =
             |result: &RunResult| result.outcome.violation.as_ref().is_some_and(|it| it.property == PANIC);
         if context.loops.too_long.is_some() || result.as_ref().map_or(!has_known_end, has_panicked) {

@@ -24,7 +24,7 @@ impl Server {
         for order in std::mem::take(&mut self.state.orders) {
             match order {
                 Order::Start if self.state.is_stopped => self.restart(now, restarts),
-                Order::Start => {}
+                Order::Start | Order::Store(_) => {}
                 Order::Run(id, _) if self.state.is_stopped => {
                     let end = CommandEnd { id, ..CommandEnd::default() };
                     self.machine.world.log.facts.push(Event::CommandEnded(end).into());

@@ -95,6 +95,11 @@ pub enum CoverageGap {
         /// Number of those whose outcome is unknown.
         info: u64,
     },
+    /// Two servers of a store acknowledge writes, and never get those of each other.
+    Replication {
+        /// Their names.
+        nodes: [String; 2],
+    },
     /// A property was checked, but never had a verdict.
     Verdict {
         /// The property.
@@ -271,6 +276,7 @@ impl CoverageGap {
             Self::Operation { .. } | Self::Verdict { .. } | Self::AnyCheck | Self::Assertion { .. } => None,
             Self::AnyCall | Self::AnyAttempt | Self::Calls { .. } | Self::Bug { .. } | Self::Workload => None,
             Self::Served { .. } | Self::Unexamined { .. } | Self::AnyWrite { .. } | Self::AnyPair => None,
+            Self::Replication { .. } => None,
         }
     }
 
@@ -280,7 +286,7 @@ impl CoverageGap {
             Self::Operation { .. } | Self::Verdict { .. } | Self::AnyCheck | Self::Assertion { .. } => true,
             Self::AnyCall | Self::AnyAttempt | Self::Unexamined { .. } | Self::Calls { .. } => true,
             Self::Connection | Self::Tests { .. } | Self::Workload | Self::Served { .. } => true,
-            Self::AnyWrite { .. } | Self::AnyPair => true,
+            Self::AnyWrite { .. } | Self::AnyPair | Self::Replication { .. } => true,
             Self::Fault { .. } => job.document.value()["faults"]["at_least_once"] == true,
             _ => false,
         }

@@ -387,6 +387,9 @@ impl Gate<'_> {
         console: &Console,
     ) -> Option<ScenarioResults> {
         let args = self.args;
+        for note in STAGES.get().prepare(job) {
+            progress.print_note(&format!("{}: {note}", scenario_path(job)));
+        }
         // The remaining scenarios share the remaining time equally.
         let time = args
             .options

@@ -15,6 +15,11 @@ use crate::terminal::test_process;
 
 /// What a campaign does in another way for some kinds of system.
 pub trait Stages: Sync {
+    /// Does what must come before the time of a campaign begins. Returns notes about it.
+    fn prepare(&self, _job: &Job<'_>) -> Vec<String> {
+        Vec::new()
+    }
+
     fn run(&self, campaign: &Campaign<'_>, listener: &dyn Listener) -> Ended {
         run(campaign, listener)
     }

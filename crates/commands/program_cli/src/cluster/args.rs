@@ -2,17 +2,19 @@
 
 use std::path::PathBuf;
 
+use seedstorm_application::settings::Failover;
 use seedstorm_cli::options::gate_options::GateOptions;
 
 /// {programs} Test a replicated store, from the start lines of its nodes
 ///
 /// Each line of the Procfile runs unchanged, on a machine with its own disk and its own copy of the directory. All
 /// share localhost. Clients write and read keys while nodes are partitioned, paused and killed, and lose power. The
-/// command runs for at most two minutes, unless --seeds or --for is given. The exit codes are those of `gate`.
+/// command first rehearses a failover, and then runs for two minutes, unless --seeds or --for is given. The exit codes
+/// are those of `gate`.
 ///
 /// A request that begins with a method and a path is sent by HTTP, and one that begins with another word in capitals by
 /// the Redis protocol. Anything else is a command, in which {port} and {host} name a node. seedstorm learns the answers
-/// in a trial run.
+/// in the rehearsal.
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Args {
@@ -35,6 +37,17 @@ pub(crate) struct Args {
     /// What the store promises. `durable` allows stale reads, and checks only that no acknowledged write is lost
     #[arg(long, value_parser = ["linearizable", "durable"], default_value = "linearizable")]
     pub(super) promise: String,
+    /// The time within which the store promises to serve without any one node, such as 5s. `none` says that it does not
+    /// fail over, which saves the wait for that and the warning
+    #[arg(long, value_name = "TIME|none", requires = "put")]
+    pub(super) failover: Option<Failover>,
+    /// The answers that acknowledge a write, if they cannot be learned. The expression matches the status, a space and
+    /// the body, as in '^200 .*"ok": true'
+    #[arg(long, value_name = "REGEX", requires = "put")]
+    pub(super) acknowledged: Option<String>,
+    /// The same for the answers which say that a key has no value
+    #[arg(long, value_name = "REGEX", requires = "put")]
+    pub(super) missing: Option<String>,
     /// A command that initialises or joins the nodes. It runs once, on the node with the first port, when the nodes
     /// listen; can be repeated
     #[arg(long, value_name = "COMMAND")]
@@ -45,6 +58,9 @@ pub(crate) struct Args {
     /// Leave out power failures, for a store that does not sync its files
     #[arg(long)]
     pub(super) no_power_failures: bool,
+    /// Leave out restarts of all nodes together, for a store that needs an operator after that
+    #[arg(long)]
+    pub(super) no_cold_starts: bool,
     /// Leave out kills and power failures, for a store that keeps its data only in memory
     #[arg(long)]
     pub(super) no_restarts: bool,

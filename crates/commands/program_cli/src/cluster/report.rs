@@ -1,9 +1,15 @@
 //! What the verdict on a replicated store adds: what was not tried, and how to see past a finding.
 
-use seedstorm_application::cluster_faults::MIXTURES;
+use std::slice::from_ref;
+
+use seedstorm_application::cluster_faults::{MIXTURES, has_cold_starts};
+use seedstorm_application::settings::Failover;
+use seedstorm_application::store::FAILED_OVER;
+use seedstorm_base::digits::plural;
 use seedstorm_campaign::campaign::answer::Needs;
 use seedstorm_campaign::campaign::{CampaignVerdict, Finding, ScenarioResults};
 use seedstorm_cli::report::campaign::report::Limit;
+use seedstorm_kernel::sim::FailureKind;
 use seedstorm_model::fault::FaultKind;
 
 use super::results::{StoreResults, StoreTest};
@@ -21,8 +27,7 @@ pub(crate) fn limits(scenario: &ScenarioResults) -> Vec<Limit> {
     let lacks = |kinds: &[FaultKind]| {
         !scenario.tally.ledger.used().any(|counts| counts.took_effect > 0 && kinds.contains(&counts.kind))
     };
-    let runs = scenario.tally.runs;
-    let mixtures = format!("{} of the {MIXTURES} mixtures of faults", MIXTURES.saturating_sub(runs));
+    let mixtures = untried_mixtures(store, scenario).unwrap_or_default();
     let untried = [
         (!checks_reads, "whether reads are stale"),
         (!unasked.is_empty(), &requests),
@@ -30,7 +35,7 @@ pub(crate) fn limits(scenario: &ScenarioResults) -> Vec<Limit> {
         (lacks(&[FaultKind::Pause]), "pauses"),
         (lacks(&[FaultKind::Kill, FaultKind::Terminate, FaultKind::Crash, FaultKind::Power]), "restarts"),
         (lacks(&[FaultKind::Crash, FaultKind::Power]), "power failures"),
-        (store.has_mixtures && runs < MIXTURES, &mixtures),
+        (!mixtures.is_empty(), &mixtures),
         (lacks(&[FaultKind::Start, FaultKind::Retire]), "membership changes"),
         (lacks(&[FaultKind::Damage]), "damaged disks"),
         (lacks(&[FaultKind::DiskFull]), "full disks"),
@@ -39,12 +44,77 @@ pub(crate) fn limits(scenario: &ScenarioResults) -> Vec<Limit> {
         (true, "other requests of the store"),
     ];
     let untried: Vec<&str> = untried.into_iter().filter_map(|(is_untried, what)| is_untried.then_some(what)).collect();
-    vec![Limit::note("not tried", untried.join(", ")), Limit::note("advice", SMALL_LOG)]
+    let mut limits: Vec<Limit> = warnings(store).into_iter().map(|text| Limit::warning("warning", text)).collect();
+    limits.extend([Limit::note("not tried", untried.join(", ")), Limit::note("advice", SMALL_LOG)]);
+    limits
+}
+
+/// What the rehearsal has shown that a correct store should not do, unless it is meant to.
+fn warnings(store: &StoreTest) -> Vec<String> {
+    let Some(rehearsal) = &store.rehearsal else { return Vec::new() };
+    let (mut warnings, needed) = (Vec::new(), rehearsal.indispensable());
+    if !needed.is_empty() && store.failover != Some(Failover::None) {
+        warnings.push(format!(
+            "no failover: nothing was served without {}; if that is intended, use `--failover none`, and to make it a \
+             violation, `--failover TIME`",
+            needed.join(", nor without ")
+        ));
+    }
+    warnings.extend(rehearsal.idle.iter().map(|node| format!("{node} served nothing, although other nodes did")));
+    for cut in rehearsal.cuts.iter().filter(|cut| !cut.absent.is_empty()) {
+        let (absent, node) = (cut.absent.join(" and "), &cut.node);
+        warnings.push(format!(
+            "{absent} did not rejoin: no read was answered there after a cut of {node} in the rehearsal"
+        ));
+    }
+    warnings
+}
+
+/// Counts the failovers in the first mixture of the stores among these scenarios, or says why there was none.
+pub(crate) fn failovers(scenarios: &[ScenarioResults]) -> Option<String> {
+    let rehearsed = scenarios.iter().filter_map(|it| Some((it, store_of(it)?, store_of(it)?.rehearsal.as_ref()?)));
+    let each =
+        rehearsed.filter(|(_, store, _)| store.has_mixtures).map(|(scenario, store, rehearsal)| {
+            match scenario.tally.facts.get(FAILED_OVER).copied().unwrap_or(0) {
+                0 if store.has_one_server => "one node, no failover".to_owned(),
+                0 if rehearsal.serves_without_each() && rehearsal.failover_time().is_none() => {
+                    "served without each node".to_owned()
+                }
+                0 => "no failover".to_owned(),
+                count => plural(count, "failover"),
+            }
+        });
+    each.reduce(|one, other| format!("{one}, {other}"))
+}
+
+/// What a pass ends with: the failovers, and the mixtures that no seed has had.
+pub(crate) fn clauses(scenario: &ScenarioResults) -> String {
+    let Some(store) = store_of(scenario).filter(|_| scenario.verdict() == CampaignVerdict::Holds) else {
+        return String::new();
+    };
+    let untried = untried_mixtures(store, scenario).map(|mixtures| format!("{mixtures} not tried"));
+    failovers(from_ref(scenario)).into_iter().chain(untried).flat_map(|clause| ["; ".to_owned(), clause]).collect()
+}
+
+fn untried_mixtures(store: &StoreTest, scenario: &ScenarioResults) -> Option<String> {
+    let untried = MIXTURES.saturating_sub(scenario.tally.runs);
+    (store.has_mixtures && untried > 0).then(|| format!("{untried} of the {MIXTURES} mixtures of faults"))
 }
 
 /// How to look for other bugs, if the store may not promise what this finding violates.
 pub(crate) fn advice(finding: &Finding, scenario: &ScenarioResults) -> Option<&'static str> {
     let (store, kept) = (store_of(scenario)?, finding.kept.as_ref()?);
+    if store.rehearsal.as_ref().is_some_and(|rehearsal| rehearsal.unconnected.is_some()) {
+        return Some(
+            "the nodes are not connected: in the trial run, two of them never got each other's writes; check how they join",
+        );
+    }
+    if finding.shape.kind == FailureKind::Liveness && store.kills_all && has_cold_starts(finding.first.seed) {
+        return Some(
+            "this seed restarts all nodes together; if the store needs an operator after that, use `--no-cold-starts` \
+             (in a scenario, add `cold_start` to `exempt`)",
+        );
+    }
     // Without a diagnosis, it is only known whether any fault has preceded the violation.
     let is_before_faults = kept.last_faults.is_empty().then_some(Needs::NoFault);
     match (finding.answer().map_or(is_before_faults, |answer| answer.needs)?, finding.name()) {
@@ -57,6 +127,10 @@ pub(crate) fn advice(finding: &Finding, scenario: &ScenarioResults) -> Option<&'
              `--promise durable` (in a scenario, `promise: durable` under `workload`)",
         ),
         (Needs::NoFault, _) => None,
+        (Needs::PowerFailures, "convergence") => Some(
+            "this needs a power failure; if the store does not promise to survive one, use `--no-power-failures`, and \
+             if it needs an operator after a restart of all nodes, `--no-cold-starts`",
+        ),
         (Needs::PowerFailures, _) => Some(
             "this needs a power failure; if the store does not promise to survive one, use `--no-power-failures` (in a \
              scenario, `exempt: [crash, power]`)",

@@ -1,17 +1,20 @@
 //! What the test of a replicated store looks at, so that its verdict can say what it does not.
 
-use seedstorm_application::settings::FaultLevel;
-use seedstorm_application::spec::{CLIENT_GROUP, GROUPS, PROTOCOL};
+use seedstorm_application::settings::{Failover, FaultLevel};
+use seedstorm_application::spec::{CLIENT_GROUP, COLD_START, GROUPS, PROTOCOL};
+use seedstorm_application::store::{Answers, Rehearsal};
 use seedstorm_application::stored;
 use seedstorm_base::json;
 use seedstorm_base::rng::Seed;
-use seedstorm_campaign::campaign::Coverage;
 use seedstorm_campaign::campaign::coverage::CoverageGap;
 use seedstorm_campaign::campaign::sections::{Section, Sections};
 use seedstorm_campaign::campaign::tally::Tally;
+use seedstorm_campaign::campaign::{Coverage, Job};
 use seedstorm_kernel::scenario::{Document, Nodes};
 use seedstorm_operations::Promise;
 use serde::{Deserialize, Serialize};
+
+use super::rehearsal;
 
 /// A pass is vacuous unless one in this many operations succeeds. In correct stores, two of three do.
 const SERVES_EVERY: u64 = 10;
@@ -31,6 +34,9 @@ impl Section for StoreResults {
     fn correct_coverage(&self, tally: &Tally, coverage: &mut Coverage) {
         coverage.too_few.clear();
         coverage.missing.extend(StoreTest::gap(tally));
+        // With the promise `linearizable`, such a store fails.
+        let unconnected = self.store.rehearsal.as_ref().and_then(|rehearsal| rehearsal.unconnected.clone());
+        coverage.missing.extend(unconnected.map(|nodes| CoverageGap::Replication { nodes }));
     }
 
     fn merge(&mut self, others: &mut Sections) -> Result<(), String> {
@@ -50,6 +56,18 @@ pub(crate) struct StoreTest {
     pub(crate) has_mixtures: bool,
     /// The services to which clients send no requests.
     pub(crate) unasked: Vec<String>,
+    /// Whether it has only one server.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_one_server: bool,
+    /// Whether some seeds kill all nodes together, in place of power failures.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) kills_all: bool,
+    /// What it promises about failovers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) failover: Option<Failover>,
+    /// What its rehearsal has shown, without the forms of answers. Results of version 0.7 have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) rehearsal: Option<Box<Rehearsal>>,
     /// The text of its scenario, if these results may be merged and no file has that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) scenario: Option<String>,
@@ -81,12 +99,27 @@ impl StoreTest {
                 .collect(),
             _ => Vec::new(),
         };
+        let is_exempt = |kind: &str| settings.exempt.iter().any(|name| name == kind);
         Some(Self {
             checks_reads: promise != Some(Promise::Durable),
             has_cas: requests.cas.is_some(),
             has_mixtures: settings.fault_level == Some(FaultLevel::Cluster),
             unasked,
+            has_one_server: scenario.nodes.layout(GROUPS).is_ok_and(|layout| settings.server_nodes(&layout).len() == 1),
+            kills_all: is_exempt("power") && !is_exempt("kill") && !is_exempt(COLD_START),
+            failover: settings.failover,
+            rehearsal: None,
             scenario: None,
+        })
+    }
+
+    /// The same with its rehearsal, which has been made before the seeds.
+    pub(crate) fn rehearsed(job: &Job<'_>) -> Option<Self> {
+        let stated = Self::of(&job.document)?;
+        let rehearsal = rehearsal::complete(job).as_ref().and_then(rehearsal::of);
+        Some(Self {
+            rehearsal: rehearsal.map(|it| Box::new(Rehearsal { answers: Answers::default(), ..*it })),
+            ..stated
         })
     }
 }

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use seedstorm_application::settings::{RequestKind, StoreRequests, command_words};
-use seedstorm_application::spec::PROTOCOL;
+use seedstorm_application::spec::{COLD_START, PROTOCOL};
 use seedstorm_application::stored::project_path;
 use seedstorm_base::atomic_file::parent_directory;
 use seedstorm_cli::terminal::shell::quote;
@@ -27,8 +27,14 @@ const ELECTION: &str = "3s";
 
 /// The option that a setting of the scenario comes from.
 pub(super) fn option_of(path: &str) -> Option<&'static str> {
-    let options =
-        [("requests.put", "--put"), ("requests.get", "--get"), ("requests.cas", "--cas"), (".port", "--ports")];
+    let options = [
+        ("requests.put", "--put"),
+        ("requests.get", "--get"),
+        ("requests.cas", "--cas"),
+        ("requests.acknowledged", "--acknowledged"),
+        ("requests.missing", "--missing"),
+        (".port", "--ports"),
+    ];
     let is_setup = path.contains(".tests[");
     options.iter().find(|(end, _)| path.ends_with(end)).map(|(_, option)| *option).or(is_setup.then_some("--setup"))
 }
@@ -49,7 +55,13 @@ fn within(directory: &Path, path: &Path) -> Option<String> {
 
 impl Args {
     pub(super) fn requests(&self) -> Option<StoreRequests> {
-        Some(StoreRequests { put: self.put.clone()?, get: self.get.clone()?, cas: self.cas.clone() })
+        Some(StoreRequests {
+            put: self.put.clone()?,
+            get: self.get.clone()?,
+            cas: self.cas.clone(),
+            acknowledged: self.acknowledged.clone(),
+            missing: self.missing.clone(),
+        })
     }
 
     fn has_commands(&self) -> bool {
@@ -114,13 +126,17 @@ impl Cluster {
         yaml.section(depth, "client");
         yaml.section(depth + 1, "requests");
         requests.all().for_each(|(field, request)| yaml.entry(depth + 2, field, self.conceal(request)));
+        yaml.optional(depth + 2, "acknowledged", requests.acknowledged);
+        yaml.optional(depth + 2, "missing", requests.missing);
         yaml.entry(depth, "fault_level", "cluster");
+        yaml.optional(depth, "failover", args.failover.map(String::from));
         let exempt: &[&str] = match (args.no_restarts, args.no_power_failures) {
             (true, _) => &["kill"],
             (false, true) => &["crash", "power"],
             (false, false) => &[],
         };
-        yaml.optional(depth, "exempt", exempt);
+        let cold_start = args.no_cold_starts.then_some(COLD_START);
+        yaml.optional(depth, "exempt", exempt.iter().copied().chain(cold_start).collect::<Value>());
     }
 
     /// Adds the port of a node, and the setup if it is the first server.

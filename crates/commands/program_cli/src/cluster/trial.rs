@@ -18,8 +18,12 @@ use seedstorm_kernel::scenario::Scenario;
 use super::args::Args;
 use super::nodes::Cluster;
 
-/// How long the test of a replicated store runs if no option limits it. All of its work ends within two minutes.
+/// How long the test of a replicated store runs after its rehearsal, if no option limits it. All of that work ends
+/// within two minutes.
 pub(crate) const CLUSTER_TIME: Duration = Duration::from_secs(117).saturating_sub(GRACE);
+
+/// How long the trial runs and the rehearsal may take then.
+const TRIAL_TIME: Duration = Duration::from_secs(180);
 
 /// A trial run that has passed.
 pub(super) struct Trial<'e> {
@@ -50,10 +54,9 @@ impl<'e> Trials<'_, 'e> {
         Ok(Trial { completed: self.complete(&job)?, job, notes })
     }
 
-    /// The default time includes the trial runs. Unless they end in half of it, no seed would.
     fn complete(&self, job: &Job<'_>) -> Result<Scenario, CliError> {
         let has_limit = self.args.options.seeds.is_none() && self.args.options.time.is_none();
-        let deadline = has_limit.then(|| self.started + CLUSTER_TIME / 2);
+        let deadline = has_limit.then(|| self.started + TRIAL_TIME);
         let is_interrupted = || interrupt::stop_flag().load(Ordering::Relaxed);
         let slowest = Arc::new(OnceLock::new());
         let noted = Arc::clone(&slowest);
@@ -69,7 +72,7 @@ impl<'e> Trials<'_, 'e> {
             (Err(_), Some(slowest)) => {
                 let place = slowest.as_ref().map(|run| format!(" ({})", heartbeat::describe(run))).unwrap_or_default();
                 Err(CliError::input(format!(
-                    "the trial run has not ended within a minute{place}; allow more with --for, or use \
+                    "the trial run has not ended within three minutes{place}; allow more with --for, or use \
                      --start-together if a node retries without a pause until its peers have started"
                 )))
             }

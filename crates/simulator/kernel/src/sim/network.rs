@@ -234,6 +234,17 @@ impl Network {
         self.active.len() < before
     }
 
+    /// Replaces the cuts of the orchestrator, which belong to no entry of the plan.
+    pub(crate) fn replace_orchestrated_cuts(&mut self, cuts: Vec<Cut>) {
+        const KEY: u64 = 1;
+        self.active.retain(|active| active.entry.is_some() || active.key != KEY);
+        if cuts.is_empty() {
+            self.refresh();
+        } else {
+            self.push(ActiveLinkFault { entry: None, key: KEY, cuts, effect: LinkEffect::Cut });
+        }
+    }
+
     /// Removes the links within `core` from every fault. All other links stay as they are.
     pub(crate) fn restrict(&mut self, core: &NodeSet) {
         for active in &mut self.active {

@@ -11,7 +11,7 @@ use seedstorm_model::fault::trigger::Unreached;
 use seedstorm_model::orchestrator::{Action, Conclusion, Orchestrator, Transit};
 use seedstorm_model::process::Process;
 use seedstorm_model::process::turn::Input;
-use seedstorm_model::property::{EventContext, Properties, Violation};
+use seedstorm_model::property::{EventContext, Properties, Violation, WorldEvent};
 use seedstorm_model::workload::Workload;
 
 /// An orchestrator, and when its next event is due.
@@ -145,6 +145,11 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
                         it.orchestrator.instruct(node, state);
                         self.input_outlined(node, Input::Wake);
                     }
+                }
+                Action::Cut(cuts) => {
+                    let event = if cuts.is_empty() { WorldEvent::Mend } else { WorldEvent::Cut };
+                    self.network.replace_orchestrated_cuts(cuts);
+                    self.world_event(&event);
                 }
                 Action::Heal => self.shorten_safety_phase(now),
                 Action::HealAfterActiveFaults => {

@@ -13,6 +13,7 @@ use seedstorm_base::ids::{Endpoint, NodeId, NodeSet};
 use seedstorm_base::rng::RandomSource;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_model::fault::links::Cut;
+use seedstorm_model::orchestrator::Orchestrator;
 use seedstorm_model::process::{ClusterLayout, Process};
 use seedstorm_model::property::{ClusterView, Evidence, Phase, Properties, Violation, WorldEvent};
 use seedstorm_model::workload::Workload;
@@ -238,6 +239,10 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         self.heal_nodes(&core);
         self.shorten_deliveries(&core);
         self.move_clients(&core);
+        let (now, within) = (self.now, self.world.settle);
+        if within > Span::ZERO {
+            self.tell_orchestrator(|it| it.on_heal(now, &core, within));
+        }
         self.checkpoint();
     }
 
@@ -380,7 +385,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         }
         match self.missing_condition() {
             None if self.phase_state.converged.is_none() => {
-                self.phase_state.converge(self.now, self.hooks.stability_window);
+                let now = self.now;
+                self.phase_state.converge(now, self.hooks.stability_window);
+                self.tell_orchestrator(|it| it.on_recovery(now));
             }
             None => {}
             missing => {
@@ -397,6 +404,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
 
     fn missing_condition(&self) -> Option<(String, String)> {
         let core = self.phase_state.core.as_ref()?;
+        if let Some(awaited) = self.orchestrator().and_then(Orchestrator::awaited) {
+            return Some(("convergence".to_owned(), awaited.what));
+        }
         let owed = self.clients.clients_awaiting_core();
         if owed > 0 {
             let waits = || format!("an answer for the waiting clients ({owed})");
@@ -429,8 +439,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         if self.property_results.violation.is_some() {
             return;
         }
-        let core = self.phase_state.core.clone().unwrap_or_default();
-        let evidence = self.diagnose(&core, evidence);
+        let awaited = self.orchestrator().and_then(Orchestrator::awaited).map(|awaited| awaited.nodes);
+        let suspects = awaited.or_else(|| self.phase_state.core.clone()).unwrap_or_default();
+        let evidence = self.diagnose(&suspects, evidence);
         if let Some(place) = C::infos().iter().position(|info| info.name == property) {
             self.property_results.count_evaluation(place);
         }

@@ -123,6 +123,12 @@ impl CoverageGap {
                 "; add clients or faults, or name what to check under \"never\", \"sometimes\" or \"checks\"",
             ),
             Self::Workload => words(NO_CHECK, "; clients send requests only if the scenario has a \"workload\""),
+            Self::Replication { nodes: [one, other] } => words(
+                "the nodes are not connected".to_owned(),
+                format!(
+                    ": {one} and {other} acknowledge writes, and never get those of each other; check how they join"
+                ),
+            ),
             Self::Served { succeeded, operations } => words(
                 format!("only {succeeded} of {operations} operations succeeded"),
                 "; if most do with --faults none, the store stops serving while a single node is cut off or down, and \

@@ -88,7 +88,7 @@ impl Limit {
         Self { severity: Severity::Note, label, text: text.into(), rows: Vec::new() }
     }
 
-    pub(super) fn warning(label: &'static str, text: impl Into<String>) -> Self {
+    pub fn warning(label: &'static str, text: impl Into<String>) -> Self {
         Self { severity: Severity::Warning, ..Self::note(label, text) }
     }
 

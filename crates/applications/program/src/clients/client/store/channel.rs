@@ -134,7 +134,7 @@ impl Channel {
         excerpt(&self.secrets.mask(&result.as_ref().map_or_else(|none| none.why.clone(), Response::to_string)))
     }
 
-    fn has_come(&self, at: u64) -> bool {
+    pub(super) fn has_come(&self, at: u64) -> bool {
         if at > self.now.get() {
             self.wakes_at.set(Some(self.wakes_at.get().map_or(at, |known| known.min(at))));
         }

@@ -1,0 +1,256 @@
+//! Directs the clients of a replicated store when they do more than the workload asks for: while a server is cut off on
+//! purpose, and at the end of a run.
+//!
+//! There are three such cuts. A step of the rehearsal has one, the first mixture of faults begins with the worst of
+//! these, and some runs end with one more, because a follower that never rejoins shows only when it is needed.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use seedstorm_base::digits::plural;
+use seedstorm_base::ids::{NodeId, NodeSet};
+use seedstorm_base::rng::RandomSource;
+use seedstorm_base::time::{Span, Time};
+use seedstorm_model::fault::links::Cut;
+use seedstorm_model::fault::{FaultKind, FaultPlan};
+use seedstorm_model::orchestrator::{Action, Awaited};
+use seedstorm_model::property::Evidence;
+
+use super::Purpose;
+use super::agenda::Agenda;
+use crate::cluster_faults::{REHEARSED_CUT, isolation};
+use crate::event::{Order, Recovery, StoreEvent, StoreOrder};
+use crate::settings::{Failover, RequestKind};
+use crate::spec::{Application, Role};
+use crate::store::{Rehearsal, Step};
+
+/// The property that a store violates if it does not fail over in the promised time.
+pub const FAILOVER: &str = "failover";
+/// One in this many runs without a restart ends with a cut. All others do.
+const LAST_CUT_EVERY: u64 = 3;
+/// How many forms of unrecognised answers a warning shows.
+const SHOWN: usize = 3;
+
+/// Which cut the clients are probing.
+#[derive(Clone, Copy, PartialEq)]
+enum Probing {
+    Step,
+    /// That of the first mixture.
+    Planned(NodeId),
+    Last(NodeId),
+}
+
+#[derive(Clone)]
+pub(super) struct StoreTest {
+    application: Rc<Application>,
+    clients: Vec<NodeId>,
+    /// The step of the rehearsal, until it begins.
+    step: Option<Step>,
+    /// The server of the first mixture's cut, and the time of that cut, until it begins.
+    planned: Option<(NodeId, Time)>,
+    planned_length: Span,
+    probing: Option<Probing>,
+    /// How many faults have taken effect.
+    faults: u32,
+    has_last_cut: bool,
+    /// The nodes that must recover after the faults.
+    core: NodeSet,
+    /// How far the store has recovered, as each node of clients sees it.
+    recoveries: BTreeMap<NodeId, Recovery>,
+    /// How often each form of answer was not recognised, with an example.
+    unrecognised: BTreeMap<String, (u64, String)>,
+    /// How many acknowledged writes each server lacks at the end.
+    behind: BTreeMap<NodeId, u64>,
+    notes: Vec<String>,
+}
+
+impl StoreTest {
+    pub(super) fn of(application: &Rc<Application>, plan: &FaultPlan, purpose: Purpose) -> Option<Box<Self>> {
+        application.shared_settings().store_requests()?;
+        let clients = application.services.iter().filter(|service| service.role == Role::Clients);
+        let clients: Vec<NodeId> = clients.map(|service| service.node).collect();
+        let entry = plan.timeline.iter().find(|entry| entry.id == REHEARSED_CUT);
+        let node = entry.and_then(|entry| entry.kind.links()?.cut.first()?.from.iter().next());
+        (purpose != Purpose::Trial && !clients.is_empty()).then(|| {
+            Box::new(Self {
+                application: Rc::clone(application),
+                clients,
+                step: if let Purpose::Rehearsal(step) = purpose { Some(step) } else { None },
+                planned: node.zip(entry.and_then(|entry| entry.at)),
+                planned_length: entry.and_then(|entry| entry.lasts).unwrap_or_default(),
+                probing: None,
+                faults: 0,
+                has_last_cut: plan.entry_rng("last cut").stream().below(LAST_CUT_EVERY) == 0,
+                core: NodeSet::new(),
+                recoveries: BTreeMap::new(),
+                unrecognised: BTreeMap::new(),
+                behind: BTreeMap::new(),
+                notes: Vec::new(),
+            })
+        })
+    }
+
+    fn name(&self, node: NodeId) -> &str {
+        &self.application.service(node).name
+    }
+
+    fn servers(&self) -> Vec<NodeId> {
+        self.application.shared_settings().server_nodes(&self.application.layout)
+    }
+
+    fn rehearsal(&self) -> Option<&Rehearsal> {
+        self.application.shared_settings().rehearsal.as_deref()
+    }
+
+    fn promised(&self) -> Option<Span> {
+        self.application.shared_settings().failover.and_then(Failover::time)
+    }
+
+    fn probe(&mut self, probing: Probing, order: StoreOrder, agenda: &mut Agenda) {
+        self.probing = Some(probing);
+        agenda.order(self.clients[0], Order::Store(order));
+    }
+
+    /// Cuts a server off from all other machines. A command may follow a redirect to it unseen, so with `from_commands`,
+    /// clients that are commands cannot reach it either.
+    fn cut(&self, node: NodeId, from_commands: bool, agenda: &mut Agenda) {
+        let requests = self.application.shared_settings().store_requests();
+        let mut cuts: Vec<Cut> = isolation(&self.application, node).into();
+        if from_commands && requests.is_some_and(|requests| requests.kind() == RequestKind::Command) {
+            cuts.push(Cut { from: self.clients.iter().copied().collect(), to: [node].into_iter().collect() });
+        }
+        agenda.actions.push(Action::Cut(cuts));
+    }
+
+    pub(super) fn on_fault(&mut self, kind: FaultKind, agenda: &mut Agenda) {
+        self.faults += 1;
+        self.has_last_cut |= matches!(kind, FaultKind::Kill | FaultKind::Crash | FaultKind::Power);
+        let is_planned = |&mut (_, at): &mut (NodeId, Time)| at == agenda.now && kind == FaultKind::Partition;
+        if let Some((node, _)) = self.planned.take_if(is_planned) {
+            let order = StoreOrder::Probe { node, limit: self.planned_length, is_counted: true };
+            self.probe(Probing::Planned(node), order, agenda);
+        }
+    }
+
+    /// Does what is due once faults may begin.
+    pub(super) fn work(&mut self, agenda: &mut Agenda) {
+        if let Some(step) = self.step.take_if(|step| agenda.has_come(agenda.boot_ends + step.delay)) {
+            agenda.report.store.delay = Some(agenda.now.since(agenda.boot_ends));
+            if self.servers().len() == 1 {
+                agenda.order(step.node, Order::Restart);
+            } else {
+                self.cut(step.node, true, agenda);
+            }
+            self.probe(Probing::Step, StoreOrder::Rehearse(step), agenda);
+        }
+    }
+
+    /// Another fault during the cut, or a cut that is shorter than the promised time, excuses the store.
+    fn check_promise(&self, node: NodeId, took: Span, answers: &[String], agenda: &mut Agenda) {
+        let is_judged = self.faults == 1 && agenda.healed.is_none();
+        let Some(promised) = self.promised().filter(|&time| is_judged && took > time) else { return };
+        let missing = format!("service without {} within {promised}", self.name(node));
+        let evidence = Evidence::new("the store did not fail over in the promised time").text("missing", missing);
+        let evidence = if answers.is_empty() {
+            evidence.text("served after", took.to_string())
+        } else {
+            evidence.text("last answers", answers.join("; "))
+        };
+        agenda.give_up(FAILOVER, evidence.node(node), "", "");
+    }
+
+    pub(super) fn on_event(&mut self, client: NodeId, event: &StoreEvent, agenda: &mut Agenda) {
+        match event {
+            StoreEvent::Probed(result) => match (self.probing, result) {
+                (Some(Probing::Step), _) => agenda.report.store.served = result.as_ref().ok().copied(),
+                (Some(Probing::Planned(node)), Ok(probe)) => self.check_promise(node, probe.after, &[], agenda),
+                (Some(Probing::Planned(node)), Err(answers)) => {
+                    self.check_promise(node, self.planned_length, answers, agenda);
+                }
+                (Some(Probing::Last(node)), _) => self.end_last_cut(node, result.as_ref().err(), agenda),
+                (None, _) => {}
+            },
+            StoreEvent::LetsClientsReach(node) => self.cut(*node, false, agenda),
+            StoreEvent::CutMayEnd => agenda.actions.push(Action::Cut(Vec::new())),
+            StoreEvent::Rehearsed { survey, has_lost_writes } => {
+                agenda.report.store.survey = survey.as_deref().cloned();
+                agenda.report.store.has_lost_writes = *has_lost_writes;
+                agenda.actions.push(Action::Finish);
+            }
+            StoreEvent::Recovery(recovery) => _ = self.recoveries.insert(client, recovery.clone()),
+            StoreEvent::Unrecognised { outline, example } => {
+                self.unrecognised.entry(outline.clone()).or_insert_with(|| (0, example.clone())).0 += 1;
+            }
+            StoreEvent::Lacks(node) => *self.behind.entry(*node).or_default() += 1,
+        }
+    }
+
+    /// The faults have stopped, and the nodes of the `core` must recover `within` this time.
+    pub(super) fn on_heal(&mut self, core: &NodeSet, within: Span, agenda: &mut Agenda) {
+        self.core = core.clone();
+        let exempt: Vec<NodeId> = self.servers().into_iter().filter(|&node| !core.contains(node)).collect();
+        for &client in &self.clients {
+            exempt.iter().for_each(|&node| agenda.order(client, Order::Store(StoreOrder::Exempt(node))));
+            agenda.order(client, Order::Store(StoreOrder::Recover(within)));
+        }
+    }
+
+    /// What the store has yet to do.
+    pub(super) fn awaited(&self) -> Option<Awaited> {
+        self.recoveries.values().find_map(|recovery| recovery.awaited.clone())
+    }
+
+    /// The store has recovered, and the clients have made their last reads.
+    pub(super) fn on_recovery(&mut self, agenda: &mut Agenda) {
+        let is_whole = self.application.layout.nodes().all(|node| self.core.contains(node));
+        let rehearsal = self.rehearsal().filter(|it| it.serves_without_each() && is_whole && self.has_last_cut);
+        let writer = self.recoveries.values().find_map(|recovery| recovery.writer);
+        let Some((limit, node)) = rehearsal.map(Rehearsal::recovery_time).zip(writer) else { return };
+        self.cut(node, true, agenda);
+        self.probe(Probing::Last(node), StoreOrder::Probe { node, limit, is_counted: false }, agenda);
+    }
+
+    fn end_last_cut(&mut self, node: NodeId, answers: Option<&Vec<String>>, agenda: &mut Agenda) {
+        (self.probing, self.has_last_cut) = (None, false);
+        agenda.actions.push(Action::Cut(Vec::new()));
+        let note = |answers: &Vec<String>| {
+            format!(
+                "a node may not have rejoined: after the faults, nothing was served without {}, although that worked \
+                 before them; last answers: {}",
+                self.name(node),
+                answers.join("; ")
+            )
+        };
+        self.notes.extend(answers.map(note).into_iter().collect::<Vec<_>>());
+    }
+
+    /// Whether the run must go on, for its last cut or for the last reads.
+    pub(super) fn is_busy(&self) -> bool {
+        matches!(self.probing, Some(Probing::Last(_))) || self.recoveries.values().any(|it| it.is_reading)
+    }
+
+    /// The warnings of the run.
+    pub(super) fn notes(&self) -> Vec<String> {
+        let mut notes = self.notes.clone();
+        if let Some(Probing::Last(node)) = self.probing {
+            notes.push(format!("the run has ended during its last cut: {} was cut off", self.name(node)));
+        }
+        if !self.behind.is_empty() {
+            let lacks = |(&node, &count)| format!("{} lacks {}", self.name(node), plural(count, "acknowledged write"));
+            let each: Vec<String> = self.behind.iter().map(lacks).collect();
+            notes.push(format!("nodes stay behind: long after the faults, {}", each.join(", and ")));
+        }
+        if !self.unrecognised.is_empty() {
+            let show = |(count, example): &(u64, String)| format!("{} such as {example}", plural(*count, "answer"));
+            let mut each: Vec<String> = self.unrecognised.values().take(SHOWN).map(show).collect();
+            let others = self.unrecognised.len().saturating_sub(SHOWN) as u64;
+            each.extend((others > 0).then(|| plural(others, "further form")));
+            notes.push(format!(
+                "successful answers were not recognised, and are not checked: {}; if these acknowledge a write or say \
+                 that a key has no value, use --acknowledged REGEX or --missing REGEX",
+                each.join("; ")
+            ));
+        }
+        notes
+    }
+}

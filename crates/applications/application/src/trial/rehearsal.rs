@@ -1,0 +1,130 @@
+//! Rehearses a failover of a replicated store. The rehearsal gives no verdict, even if a node dies or writes vanish.
+
+use std::collections::BTreeSet;
+
+use seedstorm_base::rng::Seed;
+use seedstorm_base::time::{Span, Time};
+use seedstorm_kernel::activity;
+use seedstorm_kernel::scenario::{Boot, Scenario, ScenarioError};
+
+use super::engine::{TrialRun, TrialRunner};
+use super::fault_period::rounded_up;
+use crate::presets::is_exposed;
+use crate::settings::{Failover, StoreRequests};
+use crate::spec::{Application, Service};
+use crate::store::{Answer, Cut, Rehearsal, Sample, Step, Survey};
+use crate::stored;
+
+/// When each server is cut off, and how long the others get.
+const SHORT_CUT: [Span; 2] = [Span::secs(1), Span::secs(5)];
+/// The same for the first server without which they have not served. Redis Sentinel never fails over before it has
+/// discovered its replicas.
+const LONG_CUT: [Span; 2] = [Span::secs(15), Span::secs(90)];
+/// No step takes longer, because the clients give up before.
+const LONGEST_STEP: Span = Span::secs(3_600);
+
+struct Rehearser<'a> {
+    runner: &'a dyn TrialRunner,
+    /// The scenario of each step. Its boot is that of the first seed.
+    scenario: Scenario,
+    known: Rehearsal,
+    surveys: Vec<Survey>,
+}
+
+/// Rehearses a scenario without faults, which is `ready` at this time, and whose clients have made the `first` survey.
+pub(super) fn rehearse(
+    runner: &dyn TrialRunner,
+    mut scenario: Scenario,
+    ready: Time,
+    first: Survey,
+) -> Result<Rehearsal, ScenarioError> {
+    let (application, known) = (Application::of(&scenario)?, Rehearsal::of(&first));
+    let settings = application.shared_settings();
+    let lasts = rounded_up(ready.since(Time::ZERO));
+    scenario.boot = Some(Boot { lasts, seeds: None, seed: Some(Seed(0)), snapshot_every: Some(Span::ZERO) });
+    scenario.run_for = lasts + LONGEST_STEP;
+    scenario.workload.insert("clients".to_owned(), 0.into());
+    stored::edit(&mut scenario.params, |settings| settings.rehearsal = Some(Box::new(known.clone())))?;
+
+    let mut rehearser = Rehearser { runner, scenario, known, surveys: vec![first] };
+    let servers = settings.server_nodes(&application.layout).into_iter().map(|node| application.service(node));
+    let servers: Vec<&Service> = servers.collect();
+    match servers[..] {
+        [only] if is_exposed(only, "kill") => _ = rehearser.run(only, SHORT_CUT)?,
+        [_] => {}
+        _ => rehearser.cut_each(&servers, settings.failover)?,
+    }
+    rehearser.note_idle(&servers);
+    settings.store_requests().map_or(Ok(()), |requests| rehearser.check_acknowledgements(requests))?;
+    Ok(rehearser.known)
+}
+
+impl Rehearser<'_> {
+    fn run(&mut self, server: &Service, [delay, limit]: [Span; 2]) -> Result<Cut, ScenarioError> {
+        let TrialRun { outcome, report, .. } =
+            self.runner.run_step(&self.scenario, Step { node: server.node, delay, limit });
+        if activity::is_cancelled() {
+            return Err(outcome.err().unwrap_or_else(|| ScenarioError::new("", "the rehearsal was interrupted")));
+        }
+        let step = report.store;
+        let before = &self.surveys[0];
+        let lacks =
+            |name: &&String| before.all_read && step.survey.as_ref().is_some_and(|it| !it.readers.contains(*name));
+        let absent: Vec<String> = before.readers.iter().filter(lacks).cloned().collect();
+        let has_ended_well = outcome.is_ok_and(|outcome| outcome.violation.is_none()) && step.survey.is_some();
+        let is_fatal = !has_ended_well || step.has_lost_writes || !absent.is_empty();
+        if let Some(survey) = step.survey {
+            self.known.add(&survey);
+            self.surveys.push(survey);
+        }
+        let delay = step.delay.unwrap_or(delay);
+        Ok(Cut { node: server.name.clone(), delay, limit, served: step.served, is_fatal, absent })
+    }
+
+    fn cut_each(&mut self, servers: &[&Service], failover: Option<Failover>) -> Result<(), ScenarioError> {
+        let exposed: Vec<&Service> = servers.iter().copied().filter(|it| is_exposed(it, "partition")).collect();
+        let mut cuts = exposed.iter().map(|server| self.run(server, SHORT_CUT)).collect::<Result<Vec<_>, _>>()?;
+        let limit = failover.map_or(Some(LONG_CUT[1]), Failover::time).map(|limit| limit.max(SHORT_CUT[1]));
+        let unserved = cuts.iter().position(|cut| cut.served.is_none() && !cut.is_fatal);
+        if let Some((place, limit)) = unserved.zip(limit) {
+            cuts[place] = self.run(exposed[place], [LONG_CUT[0], limit])?;
+        }
+        self.known.cuts = cuts;
+        Ok(())
+    }
+
+    /// If only one server serves at a time, the others may be followers that work as they should.
+    fn note_idle(&mut self, servers: &[&Service]) {
+        let serving = |survey: &Survey| &survey.writers | &survey.readers;
+        if self.surveys.iter().any(|survey| serving(survey).len() > 1) {
+            let have_served: BTreeSet<String> = self.surveys.iter().flat_map(serving).collect();
+            let names = servers.iter().map(|server| server.name.clone());
+            self.known.idle = names.filter(|name| !have_served.contains(name)).collect();
+        }
+    }
+
+    fn check_acknowledgements(&self, requests: &StoreRequests) -> Result<(), ScenarioError> {
+        let ambiguous = |sample: &Sample| match sample {
+            Sample::Unapplied(answer) if self.known.answers.is_ambiguous(answer) => Some(answer.clone()),
+            _ => None,
+        };
+        let mut samples = self.surveys.iter().flat_map(|survey| &survey.samples);
+        let found: Option<Answer> = samples.find_map(ambiguous).filter(|_| requests.acknowledged.is_none());
+        let Some(answer) = found else { return Ok(()) };
+        let message = if answer.is_empty_output() {
+            "the command prints nothing and exits with 0 whether or not the write is applied, so its answer proves \
+             nothing; let it fail on an error, as `curl -f` does, or write an HTTP request such as \
+             'PUT /{key} {value}', or use --acknowledged REGEX"
+                .to_owned()
+        } else {
+            format!(
+                "a write that never became readable got the answer `{}`, which differs from the acknowledgement `{}` \
+                 only in a number or an id; use --acknowledged REGEX, which must match the status, a space and the \
+                 body of each acknowledgement",
+                answer.line(),
+                self.known.examples[0]
+            )
+        };
+        Err(ScenarioError::new("params.client.requests.put", message))
+    }
+}

@@ -1,0 +1,226 @@
+//! Finds out whether a store serves: without one of its servers, or again after the faults.
+
+use std::cell::{Cell, RefCell};
+
+use seedstorm_application::event::StoreEvent;
+use seedstorm_application::store::{Probe, Sample, Step};
+use seedstorm_base::time::Span;
+
+use super::answers::values_in;
+use super::channel::Transport;
+use super::requester::{Requester, Write};
+use super::survey::PATIENCE;
+use super::tasks::{self, Task};
+
+/// Keys may be sharded, so the servers serve once they have taken this many keys in each of this many lanes.
+const KEYS: usize = 4;
+const LANES: usize = 4;
+/// How long a cut of the rehearsal lasts at least, and how long it waits for the answers of the cut-off server.
+const SHORTEST_CUT: Span = Span::secs(5);
+const ANSWER_WHEN_CUT_OFF: Span = Span::secs(10);
+/// How long clients wait before they try a server again.
+const PAUSES: [Span; 2] = [Span::ms(100), Span::secs(1)];
+
+/// The writes during a cut.
+#[derive(Default)]
+pub(super) struct Writes {
+    /// The last one that was read back.
+    applied: RefCell<Option<Write>>,
+    /// The last one of each server that had a successful status, and was not read back.
+    doubtful: RefCell<Vec<Write>>,
+}
+
+impl Writes {
+    /// The key of the last write that was read back.
+    pub(super) fn applied_key(&self) -> Option<String> {
+        self.applied.borrow().as_ref().map(|write| write.key.clone())
+    }
+
+    fn doubt(&self, write: Write) {
+        self.doubtful.borrow_mut().retain(|other| other.place != write.place);
+        self.doubtful.borrow_mut().push(write);
+    }
+}
+
+impl Requester<'_> {
+    /// Waits before the next attempt, for longer the more time has passed since the first.
+    async fn pause(&self, began: u64) {
+        self.store.channel.sleep(Span((self.store.now() - began) / 20).clamp(PAUSES[0], PAUSES[1])).await;
+    }
+
+    /// The result of some work, unless that takes longer than `limit`.
+    pub(super) async fn within<T>(&self, limit: Span, work: impl Future<Output = T>) -> Option<T> {
+        let timeout = async {
+            self.store.channel.sleep(limit).await;
+            None
+        };
+        tasks::first::<Task<'_, _>>([Box::pin(async { Some(work.await) }) as Task<'_, _>, Box::pin(timeout)]).await
+    }
+
+    /// Writes a new key through one server, and reads it back, all without any other server than those at `places`.
+    /// Returns the place of the one that has taken the write.
+    async fn serves(&self, place: usize, places: &[usize], patience: Span, writes: &Writes) -> Option<usize> {
+        let write =
+            self.put(&self.store.new_key(), 0, place, patience).await.filter(|it| places.contains(&it.place))?;
+        let answers = &self.store.known.get()?.answers;
+        let may_be_applied =
+            answers.acknowledges(&write.answer) || write.may_acknowledge && !answers.is_refusal(&write.answer);
+        let mut readers = places.to_vec();
+        readers.sort_by_key(|&other| other != write.place);
+        if !may_be_applied || self.read_back(&write.key, &write.value, &readers, patience).await.is_none() {
+            writes.doubt(write);
+            return None;
+        }
+        Some(writes.applied.borrow_mut().insert(write).place)
+    }
+
+    /// Waits until one of these servers serves a write. Returns its place, and whether that was at the first attempt.
+    ///
+    /// A request may hang although a later one would succeed, and a server may be slow while a peer is away. So each
+    /// server gets attempts that give up early, and a little later patient ones too.
+    pub(super) async fn await_service(&self, places: &[usize], writes: &Writes) -> (usize, bool) {
+        let (began, usual) = (self.store.now(), self.store.patience());
+        let attempts = |(place, start, patience): (usize, Span, Span)| async move {
+            self.store.channel.sleep(start).await;
+            let mut is_first = start == Span::ZERO;
+            loop {
+                if let Some(writer) = self.serves(place, places, patience, writes).await {
+                    return (writer, is_first);
+                }
+                is_first = false;
+                self.pause(began).await;
+            }
+        };
+        let lanes = places.iter().flat_map(|&place| [(place, Span::ZERO, usual), (place, usual, usual.max(PATIENCE))]);
+        tasks::first(lanes.map(attempts)).await
+    }
+
+    /// Waits for at most `limit` until the other servers serve without the one at `cut`. Otherwise returns their last
+    /// answers.
+    pub(super) async fn probe(&self, cut: usize, limit: Span, writes: &Writes) -> Result<Probe, Vec<String>> {
+        let (store, began) = (self.store, self.store.now());
+        let has_one_writer = store.known.get().is_some_and(|known| known.writers.len() == 1);
+        let was_only_writer = has_one_writer && store.last_writer.get() == Some(cut);
+        let mut others = store.places_from(0);
+        others.retain(|&place| place != cut);
+        let first = self.within(limit, self.await_service(&others, writes)).await;
+        let (writer, is_at_once) = first.ok_or_else(|| store.last_answers(&others))?;
+        others.sort_by_key(|&place| place != writer);
+        let probe = Cell::new(Probe { after: Span(store.now() - began), is_failover: was_only_writer || !is_at_once });
+        let serves_key = async || {
+            for &place in &others {
+                if self.serves(place, &others, store.patience().max(PATIENCE), writes).await.is_some() {
+                    return true;
+                }
+            }
+            false
+        };
+        let lane = async |_| {
+            for _ in 0..KEYS {
+                while !serves_key().await {
+                    if store.now() >= began + limit.0 {
+                        return false;
+                    }
+                    self.pause(began).await;
+                    probe.set(Probe { after: Span(store.now() - began), is_failover: true });
+                }
+            }
+            true
+        };
+        if tasks::all((0..LANES).map(lane)).await.contains(&false) {
+            return Err(store.last_answers(&others));
+        }
+        // Half of the clients stay with the cut-off server for as long as it acknowledges their writes.
+        store.last_writer.set(Some(writer));
+        store.next_writers.borrow_mut().iter_mut().step_by(2).for_each(|(_, next)| *next = writer);
+        Ok(probe.get())
+    }
+
+    /// Waits until each of these servers has answered a read. `on_round` gets those that have not yet.
+    pub(super) async fn await_readers(&self, mut places: Vec<usize>, key: &str, on_round: impl Fn(&[usize])) {
+        let (began, patience) = (self.store.now(), self.store.patience().max(PATIENCE));
+        let answers = async |&place: &usize| {
+            let Some((response, answer)) = self.get(key, place, patience).await else { return false };
+            let is_missing = self.store.known.get().is_some_and(|known| self.store.is_missing(known, &answer));
+            is_missing || response.status.is_success() && !values_in(&answer).is_empty()
+        };
+        while !places.is_empty() {
+            on_round(&places);
+            let mut have_answered = tasks::all(places.iter().map(answers)).await.into_iter();
+            places.retain(|_| have_answered.next() != Some(true));
+            if !places.is_empty() {
+                self.pause(began).await;
+            }
+        }
+    }
+
+    /// Samples what the cut-off server answers. `old` is a write from before the cut.
+    async fn ask_cut_off(&self, place: usize, old: &str, writes: &Writes) {
+        let write = async {
+            let Some(write) = self.put(&self.store.new_key(), 0, place, ANSWER_WHEN_CUT_OFF).await else { return };
+            let read = self.get(&write.key, write.place, self.store.patience()).await;
+            if read.is_some_and(|(_, answer)| values_in(&answer).contains(write.value.as_str()))
+                && write.may_acknowledge
+            {
+                writes.applied.replace(Some(write));
+            } else {
+                writes.doubt(write);
+            }
+        };
+        let read = async {
+            let read = self.get(old, place, ANSWER_WHEN_CUT_OFF).await.filter(|it| values_in(&it.1).is_empty());
+            read.into_iter().for_each(|(_, answer)| self.add(Sample::Refused(answer)));
+        };
+        tasks::all([Box::pin(write) as Task<'_, ()>, Box::pin(read)]).await;
+    }
+
+    /// The part of the clients in one step of the rehearsal, from the cut until they have surveyed the store again.
+    pub(super) async fn rehearse(&self, cut: usize, step: Step) {
+        let (store, of_others, of_cut_off) = (self.store, &Writes::default(), &Writes::default());
+        let (all, old) = (store.places_from(0), store.last_key.borrow().clone());
+        let has_commands = matches!(store.channel.transport, Transport::Commands(_));
+        let others = async {
+            if all.len() > 1 {
+                store.report(StoreEvent::Probed(self.probe(cut, step.limit, of_others).await));
+            }
+            if all.len() > 1 && has_commands {
+                store.report(StoreEvent::LetsClientsReach(step.node));
+                self.ask_cut_off(cut, &old, of_cut_off).await;
+            }
+        };
+        let mut work: Vec<Task<'_, ()>> = vec![Box::pin(others), Box::pin(store.channel.sleep(SHORTEST_CUT))];
+        if all.len() > 1 && !has_commands {
+            work.push(Box::pin(self.ask_cut_off(cut, &old, of_cut_off)));
+        }
+        tasks::all(work).await;
+        store.report(StoreEvent::CutMayEnd);
+
+        let Some(known) = store.known.get() else { return };
+        let (time, after) = (known.recovery_time(), &Writes::default());
+        let Some((writer, _)) = self.within(time, self.await_service(&all, after)).await else {
+            return store.report(StoreEvent::Rehearsed { survey: None, has_lost_writes: false });
+        };
+        if known.all_read {
+            self.within(time, self.await_readers(all.clone(), &old, |_| ())).await;
+        }
+        let (mut survey, _) = self.survey(writer, false).await;
+        let is_readable =
+            async |write: &Write| self.read_back(&write.key, &write.value, &all, PATIENCE).await.is_some();
+        let mut has_lost_writes = false;
+        for writes in [of_others, of_cut_off] {
+            for write in writes.doubtful.take() {
+                let is_applied = is_readable(&write).await;
+                has_lost_writes |= !is_applied && known.answers.acknowledges(&write.answer);
+                survey.samples.push(if is_applied {
+                    Sample::Refused(write.answer)
+                } else {
+                    Sample::Unapplied(write.answer)
+                });
+            }
+            if let Some(write) = writes.applied.take() {
+                has_lost_writes |= !is_readable(&write).await;
+            }
+        }
+        store.report(StoreEvent::Rehearsed { survey: Some(Box::new(survey)), has_lost_writes });
+    }
+}

@@ -1,0 +1,221 @@
+//! Samples the answers of a healthy store. An answer to a write that can be read back is an acknowledgement, and one
+//! for a key that nobody has written means that a key has no value.
+
+use std::collections::BTreeSet;
+
+use seedstorm_application::event::WarmUpFailure;
+use seedstorm_application::store::{Answer, Answers, Sample, Survey};
+use seedstorm_base::time::Span;
+
+use super::answers::{Response, values_in};
+use super::channel::Request;
+use super::requester::{REPLICATION, Requester, Write};
+use super::tasks;
+
+/// How long a request may take.
+pub(super) const PATIENCE: Span = Span::secs(4);
+/// The size of a large value.
+const LARGE: usize = 1_000;
+/// How often each read is sent, so that a server which sheds load shows both of its answers.
+const REPEATS: usize = 3;
+/// For how many seconds two servers must lack each other's write to count as not connected.
+const UNCONNECTED_AFTER: u32 = 30;
+
+/// What one server has answered to reads.
+#[derive(Default)]
+struct Reads {
+    /// The keys whose values it has returned, and those for which it gave the answer for an unwritten key.
+    returned: BTreeSet<String>,
+    lacking: BTreeSet<String>,
+    has_unwritten_value: bool,
+}
+
+impl Requester<'_> {
+    pub(super) fn problem(&self, field: &str, summary: &'static str) -> WarmUpFailure {
+        WarmUpFailure {
+            setting: format!("client.requests.{field}"),
+            summary,
+            remedy: "check the request, the ports, and whether the store needs a setup command",
+            exchanges: self.exchanges.take(),
+        }
+    }
+
+    /// Writes through one server, and returns the write if it was acknowledged and can be read back.
+    pub(super) async fn sample_write(&self, key: &str, length: usize, place: usize) -> Option<Write> {
+        let write = self.put(key, length, place, PATIENCE).await?;
+        if !write.may_acknowledge {
+            self.add(Sample::Refused(write.answer));
+            return None;
+        }
+        let Some(read) = self.read_back(key, &write.value, &self.store.places_from(write.place), PATIENCE).await else {
+            self.add(Sample::Unapplied(write.answer));
+            return None;
+        };
+        self.add(Sample::Acknowledged(write.answer.clone()));
+        self.add(Sample::Found(read, write.value.clone()));
+        Some(write)
+    }
+
+    /// Creates two keys through one server, and overwrites the second. Returns the last write that took effect.
+    async fn sample_writes(&self, place: usize) -> Option<Write> {
+        let created = self.sample_write(&self.store.new_key(), 0, place).await?;
+        let key = self.store.new_key();
+        let second = self.sample_write(&key, 0, place).await;
+        self.sample_write(&key, 0, place).await.or(second).or(Some(created))
+    }
+
+    /// Only a server that returns a value can show how a missing key differs from an error.
+    async fn sample_reads(&self, writes: &[Write], place: usize) -> Reads {
+        let (mut reads, mut without_value) = (Reads::default(), Vec::new());
+        for Write { key, value, .. } in writes.iter().flat_map(|write| [write; REPEATS]) {
+            let Some((response, answer)) = self.get(key, place, PATIENCE).await else { return reads };
+            if response.status.is_success() && values_in(&answer).contains(value.as_str()) {
+                reads.returned.insert(key.clone());
+                self.add(Sample::Found(answer, value.clone()));
+            } else if values_in(&answer).is_empty() && reads.returned.contains(key) {
+                self.add(Sample::Withheld(answer));
+            } else if values_in(&answer).is_empty() {
+                without_value.push((key, answer));
+            }
+        }
+        let mut unwritten = Vec::new();
+        for key in [(); REPEATS + 1].map(|()| self.store.new_key()).iter().filter(|_| !reads.returned.is_empty()) {
+            let Some((response, answer)) = self.get(key, place, PATIENCE).await else { break };
+            reads.has_unwritten_value |= !values_in(&answer).is_empty();
+            unwritten.push(answer.outline());
+            self.add(Sample::Unwritten { answer, is_specific: response.is_specific() });
+        }
+        for (key, answer) in without_value.into_iter().filter(|(key, _)| !reads.returned.contains(*key)) {
+            if unwritten.contains(&answer.outline()) {
+                reads.lacking.insert(key.clone());
+            } else {
+                self.add(Sample::Refused(answer));
+            }
+        }
+        reads
+    }
+
+    /// Finds two servers that have acknowledged a write, and that call each other's key missing for a long time.
+    async fn find_unconnected(&self, writes: &[Write], reads: &[Reads]) -> Option<[String; 2]> {
+        let lacks = |one: &Write, other: &Write| reads[one.place].lacking.contains(&other.key);
+        let mut pairs = writes.iter().flat_map(|one| writes.iter().map(move |other| [one, other]));
+        let [one, other] =
+            pairs.find(|[one, other]| one.place < other.place && lacks(one, other) && lacks(other, one))?;
+        for _ in 0..UNCONNECTED_AFTER {
+            self.store.channel.sleep(Span::secs(1)).await;
+            for (at, write) in [(one, other), (other, one)] {
+                if self.get(&write.key, at.place, PATIENCE).await.is_some_and(|it| !values_in(&it.1).is_empty()) {
+                    return None;
+                }
+            }
+        }
+        Some([one, other].map(|write| self.store.name(write.place).to_owned()))
+    }
+
+    /// Sends a compare-and-set that expects the value of a write. Returns its response and the new value.
+    pub(super) async fn swap(&self, write: &Write, place: usize, patience: Span) -> (Option<Response>, String) {
+        let new = self.store.new_value(0);
+        (self.ask(Request::Cas { key: &write.key, old: &write.value, new: &new }, place, patience).await, new)
+    }
+
+    async fn sample_cas(&self, writer: usize) -> Result<(), WarmUpFailure> {
+        let places = self.store.places_from(writer);
+        // The second round shows which numbers in the answers vary, and later ones how other servers answer.
+        for place in [writer].into_iter().chain(places.iter().copied()) {
+            self.exchanges.take();
+            let Some(old) = self.sample_write(&self.store.new_key(), 0, writer).await else { continue };
+            let answer = |response: &Response| self.store.answer(response, &old.key);
+            let (swapped, new) = self.swap(&old, place, PATIENCE).await;
+            let is_applied = self.read_back(&old.key, &new, &places, PATIENCE).await.is_some();
+            match swapped {
+                Some(response) if is_applied && response.is_success() => self.add(Sample::Swapped(answer(&response))),
+                _ if place == writer => {
+                    return Err(self.problem("cas", "a compare-and-set with the current value did not succeed"));
+                }
+                refusal => {
+                    refusal.iter().for_each(|response| self.add(Sample::Refused(answer(response))));
+                    continue;
+                }
+            }
+            let (mismatch, other) = self.swap(&old, place, PATIENCE).await;
+            let read = self.get(&old.key, writer, PATIENCE).await;
+            if read.is_some_and(|(_, answer)| values_in(&answer).contains(other.as_str())) {
+                return Err(self.problem("cas", "a compare-and-set with an outdated value took effect"));
+            }
+            let mut known = Answers::default();
+            known.add(&self.samples.borrow());
+            if mismatch.as_ref().is_some_and(|response| known.has_swapped(&answer(response)) == Some(true)) {
+                return Err(
+                    self.problem("cas", "a compare-and-set gets the same answer whether it takes effect or not")
+                );
+            }
+            mismatch.iter().filter(|it| it.is_specific()).for_each(|it| self.add(Sample::Mismatch(answer(it))));
+        }
+        Ok(())
+    }
+
+    /// The first answer of each of the three kinds.
+    fn examples(&self) -> [String; 3] {
+        let mut examples: [Option<Answer>; 3] = Default::default();
+        for sample in self.samples.borrow().iter() {
+            let (kind, answer) = match sample {
+                Sample::Acknowledged(answer) => (0, answer),
+                Sample::Found(answer, _) => (1, answer),
+                Sample::Unwritten { answer, is_specific: true } => (2, answer),
+                _ => continue,
+            };
+            examples[kind].get_or_insert_with(|| answer.clone());
+        }
+        let server = self.store.channel.servers[0].node;
+        let show = |Answer { status, body }| self.store.channel.show_result(&Ok(Response { server, status, body }));
+        examples.map(|answer| answer.map(show).unwrap_or_default())
+    }
+
+    /// Sends each kind of request to each server. The one at `writer` has just accepted a write. Also returns the first
+    /// sign that a request is wrong.
+    pub(super) async fn survey(&self, writer: usize, is_first: bool) -> (Survey, Option<WarmUpFailure>) {
+        let (store, places) = (self.store, self.store.places_from(0));
+        // The last server may still be joining.
+        store.channel.sleep(REPLICATION).await;
+        self.exchanges.take();
+        let mut large = None;
+        for place in store.places_from(writer) {
+            if large.is_none() {
+                large = self.sample_write(&store.new_key(), LARGE, place).await;
+            }
+        }
+        let refusal = || self.exchanges.take().into_iter().take(2).collect::<Vec<_>>().join("; ");
+        let refusal_of_large_value = large.is_none().then(refusal);
+        if large.is_none() {
+            // A store may cut off a large value, and still acknowledge it.
+            self.samples.borrow_mut().retain(|sample| !matches!(sample, Sample::Unapplied(_)));
+        }
+        let writes = tasks::all(places.iter().map(|&place| self.sample_writes(place))).await;
+        let writes: Vec<Write> = writes.into_iter().chain([large]).flatten().collect();
+        self.exchanges.take();
+        let reads = tasks::all(places.iter().map(|&place| self.sample_reads(&writes, place))).await;
+        let has_unwritten = self.samples.borrow().iter().any(|sample| matches!(sample, Sample::Unwritten { .. }));
+        let problem = if reads.iter().any(|it| it.has_unwritten_value) {
+            Some(self.problem("get", "a key that was never written has a value"))
+        } else if !has_unwritten {
+            Some(self.problem("get", "no read of a key without a value got an answer"))
+        } else if store.channel.requests.cas.is_some() {
+            self.sample_cas(writes.first().map_or(writer, |write| write.place)).await.err()
+        } else {
+            None
+        };
+        let readers = places.iter().zip(&reads).filter(|(_, it)| !it.returned.is_empty());
+        let readers: BTreeSet<String> = readers.map(|(&place, _)| store.name(place).to_owned()).collect();
+        let survey = Survey {
+            unconnected: if is_first { self.find_unconnected(&writes, &reads).await } else { None },
+            examples: self.examples(),
+            samples: self.samples.take(),
+            writers: writes.iter().map(|write| store.name(write.place).to_owned()).collect(),
+            all_read: readers.len() == places.len(),
+            readers,
+            refusal_of_large_value,
+            slowest: self.slowest.get(),
+        };
+        (survey, problem)
+    }
+}

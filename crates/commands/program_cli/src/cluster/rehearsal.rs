@@ -1,0 +1,54 @@
+//! Says what the rehearsal of a store has shown.
+
+use seedstorm_application::store::{Cut, Probe, Rehearsal};
+use seedstorm_application::stored;
+use seedstorm_base::rng::Seed;
+use seedstorm_base::time::Span;
+use seedstorm_campaign::campaign::Job;
+use seedstorm_cli::report::terminal::clipped;
+use seedstorm_cli::terminal::interrupt;
+use seedstorm_kernel::activity;
+use seedstorm_kernel::scenario::Scenario;
+
+/// How many characters of an answer are shown.
+const LONGEST: usize = 60;
+
+/// Completes the scenario of a store, unless that fails or is interrupted. Its first seed then reports the error.
+pub(crate) fn complete(job: &Job<'_>) -> Option<Scenario> {
+    activity::cancellable(Some(interrupt::stop_flag()), || job.prepare(Seed(0))).ok().map(|(completed, _)| completed)
+}
+
+/// The rehearsal that a completed scenario has recorded.
+pub(super) fn of(completed: &Scenario) -> Option<Box<Rehearsal>> {
+    stored::read(&completed.params).ok()?.rehearsal
+}
+
+/// What has happened without one server.
+fn outcome(cut: &Cut) -> String {
+    const TENTH: u64 = Span::ms(100).0;
+    let served = match cut.served {
+        Some(Probe { after, is_failover: true }) => format!("failover in {}", Span(after.0.div_ceil(TENTH) * TENTH)),
+        Some(_) => "the others go on serving".to_owned(),
+        None => format!("nothing is served for {}", cut.limit),
+    };
+    if cut.is_fatal { format!("{served}, and the store is harmed") } else { served }
+}
+
+/// A few lines about the answers of a store, and about what happens without each of its servers.
+pub(crate) fn notes(completed: &Scenario) -> Vec<String> {
+    let Some(rehearsal) = of(completed) else { return Vec::new() };
+    let [write, read, missing] = rehearsal.examples.each_ref().map(|example| clipped(example, LONGEST));
+    let missing =
+        if missing.is_empty() { "a plain error, which is confirmed".to_owned() } else { format!("`{missing}`") };
+    let mut notes =
+        vec![format!("learned answers: a write gets `{write}`, a read `{read}`, and a missing key {missing}")];
+    let mut groups: Vec<(String, Vec<&str>)> = Vec::new();
+    for cut in &rehearsal.cuts {
+        match groups.iter_mut().find(|(known, _)| *known == outcome(cut)) {
+            Some((_, nodes)) => nodes.push(&cut.node),
+            None => groups.push((outcome(cut), vec![&cut.node])),
+        }
+    }
+    notes.extend(groups.iter().map(|(outcome, nodes)| format!("rehearsal without {}: {outcome}", nodes.join(" or "))));
+    notes
+}
