@@ -7,4 +7,5 @@ mod diagram;
 mod driver;
 mod history;
 mod run;
+mod store;
 mod sweep;

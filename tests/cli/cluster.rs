@@ -4,6 +4,7 @@
 
 mod bad_input;
 mod files;
+pub(crate) mod wrong_results;
 
 use serde_json::json;
 

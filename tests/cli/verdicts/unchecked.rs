@@ -101,7 +101,7 @@ fn a_refused_compare_and_set_is_checked() {
     let Some(lab) = with_http_store("pass", &changes) else { return };
     expect(&lab, "run s.json", 0, &[]);
     let refuses = with_http_store(r#"if method == "POST": return 412, """#, &changes).unwrap();
-    expect(&refuses, "run s.json", 1, &["VIOLATED: linearizable", "Mismatch"]);
+    expect(&refuses, "run s.json", 1, &["VIOLATED: linearizable", "not applied: the key has another value"]);
 }
 
 #[test]

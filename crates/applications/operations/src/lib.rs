@@ -1,9 +1,11 @@
 //! Operations of clients as JSON: those of the key-value store, or those that a scenario defines in a table. A model or
 //! a program of the user's judges their history. Installed programs and services on tokio have such clients.
 
+mod access;
 mod call;
 mod checker;
 mod checker_command;
+mod conflict;
 mod host_process;
 mod judge;
 mod params;

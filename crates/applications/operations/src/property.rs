@@ -11,6 +11,8 @@ use seedstorm_history::recording::{Options, Question};
 use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_kv::kv::{Op, Reply, check};
+use seedstorm_kv::replicated::check::Rejected;
+use seedstorm_model::conflict::{Conflict, Reason};
 use seedstorm_model::process::{ClusterLayout, Process};
 use seedstorm_model::property::{Evaluation, Evidence, Property, Report};
 use seedstorm_model::protocol::ParamError;
@@ -20,6 +22,7 @@ use crate::checker::Checker;
 use crate::checker_command::Confinement;
 use crate::judge::{Judge, excerpt, unanswered_finals};
 use crate::params::Params;
+use crate::{access, conflict};
 
 /// How the history of a scenario is judged.
 #[derive(Clone, Debug, Default)]
@@ -221,6 +224,20 @@ impl<P: Process<Op = Op, Reply = Reply, Config: Judged>> Property<P> for ValidHi
     }
 }
 
+/// The evidence of the checker with the operation and the values in words, and the conflict that explains it.
+fn explain(history: &History<Op, Reply>, rejected: Rejected<check::StoreModel>) -> (Evidence, Conflict) {
+    let Rejected { place, possible, evidence, .. } = rejected;
+    let operation = &history.operations[place];
+    let access = access::of(&operation.op, operation.reply.as_ref());
+    let evidence = Evidence::new(&evidence.kind)
+        .text("key", access.key)
+        .text("operation", operation.id.to_string())
+        .text("asked", access.asked)
+        .text("answered", access.answered)
+        .text("possible values", access::alternatives(&possible));
+    (evidence, conflict::find(history, operation))
+}
+
 /// [`check::Linearizable`], as long as clients have the operations of the store, and no other model judges them.
 #[derive(Clone, Debug)]
 pub struct Linearizable;
@@ -243,7 +260,12 @@ impl<P: Process<Op = Op, Reply = Reply, Config: Judged>> Property<P> for Lineari
         if history.operations.iter().any(|operation| operation.op.carried().is_some()) {
             return (now, Evaluation::Skip);
         }
-        Property::<P>::on_history(&mut check::Linearizable::default(), now, history)
+        let rejected = match check::Linearizable::check(history) {
+            Ok(evaluation) => return (now, evaluation),
+            Err(rejected) => rejected,
+        };
+        let (at, (evidence, conflict)) = (rejected.at, explain(history, rejected));
+        (at, conflict.add_to(evidence).into())
     }
 }
 
@@ -268,11 +290,20 @@ impl<P: Process<Op = Op, Reply = Reply, Config: Judged>> Property<P> for Durable
         if !history.operations.iter().any(|operation| operation.op.is_read() && operation.reply.is_some()) {
             return (now, Evaluation::Skip);
         }
-        let (at, evaluation) = Property::<P>::on_history(&mut check::Linearizable::default(), now, history);
-        let Evaluation::Broken(found) = evaluation else { return (at, evaluation) };
-        let lost = format!("the acknowledged write of {} is on no node", found.get("key").unwrap_or_default());
+        let rejected = match check::Linearizable::check(history) {
+            Ok(evaluation) => return (now, evaluation),
+            Err(rejected) => rejected,
+        };
+        let (at, (found, mut conflict)) = (rejected.at, explain(history, rejected));
+        let key = &conflict.wrong.access.key;
+        let lost = if conflict.reason == Reason::Missing {
+            conflict.reason = Reason::MissingEverywhere;
+            format!("the acknowledged write of {key} is on no node")
+        } else {
+            format!("a read of {key} did not return the value that was written")
+        };
         let mut evidence = Evidence::new("an acknowledged write is lost").text("lost", lost);
-        evidence.values.extend(found.values.iter().cloned());
-        (at, evidence.into())
+        evidence.values.extend(found.values);
+        (at, conflict.add_to(evidence).into())
     }
 }

@@ -6,11 +6,12 @@ use seedstorm_base::json;
 use seedstorm_base::rng::{RandomSource, RngKey, Seed};
 use seedstorm_base::time::Span;
 use seedstorm_history::HistoryOp;
-use seedstorm_kv::kv::{Answer, Kv, Op, Reply};
+use seedstorm_kv::kv::{Kv, Op, Reply};
+use seedstorm_model::conflict::Access;
 use seedstorm_model::process::Process;
-use seedstorm_model::process::capture::Found;
 use seedstorm_model::workload::{Outcome, Step, Workload};
 
+use crate::access;
 use crate::call::{Call, history_op};
 use crate::params::{Definition, Params};
 use crate::promise::PromiseLoad;
@@ -111,9 +112,8 @@ impl<P: Process<Op = Op, Reply = Reply>> Workload<P> for Requests {
         history_op(op, reply)
     }
 
-    fn found(reply: &Reply) -> Option<Found> {
-        let Reply::Answer(Answer::Value(value) | Answer::Differs(value)) = reply else { return None };
-        Some(value.as_ref().map_or(Found::Nothing, |value| Found::Value(value.text().to_owned())))
+    fn access(op: &Op, reply: Option<&Reply>) -> Option<Access> {
+        op.carried().is_none().then(|| access::of(op, reply))
     }
 
     fn name_of(op: &Op) -> Option<&'static str> {

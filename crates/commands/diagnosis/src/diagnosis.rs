@@ -80,7 +80,7 @@ pub(crate) fn diagnose(
     shared: &SharedRuns,
     stop: &AtomicBool,
 ) -> Result<Diagnosis, DiagnosisError> {
-    let DiagnosisRequest { tracer, until, known } = request;
+    let DiagnosisRequest { tracer, until, known, is_single_run } = request;
     let began = Instant::now();
     let (again, failing) = record((run.runner, run.scenario, run.plan), (tracer, until), stop)?;
     if again.digest != run.outcome.digest {
@@ -89,6 +89,10 @@ pub(crate) fn diagnose(
     let Some(violation) = &run.outcome.violation else {
         return Ok(Diagnosis { failing, passing: None, story: None, source: None });
     };
+    if is_single_run {
+        let story = Comparison::new(&failing, None, violation).story(Cause::NotExamined);
+        return Ok(Diagnosis { failing, passing: None, story: Some(story), source: None });
+    }
     let deadline = Instant::now() + PATIENCE + began.elapsed() * PATIENCE_FACTOR;
     let (is_over, (working, ended)) = (&AtomicBool::new(stop.load(Ordering::Relaxed)), mpsc::channel::<()>());
     thread::scope(|scope| {

@@ -7,7 +7,7 @@ mod both_runs;
 
 use std::collections::BTreeSet;
 
-use seedstorm_account::difference::{Difference, StoryLine};
+use seedstorm_account::difference::{Difference, Story, StoryLine};
 use seedstorm_base::ids::NodeId;
 use seedstorm_campaign::campaign::answer::Answer;
 use seedstorm_campaign::chances::Chance;
@@ -48,6 +48,15 @@ fn restart_warnings(Page { outcome, replay, .. }: &Page<'_>) -> String {
     if rows.is_empty() { rows } else { format!("<dl>\n{rows}{replay}</dl>\n") }
 }
 
+/// The entries of the write and the read of a store that are impossible together, if that is the failure.
+fn conflict_entries(story: &Story) -> Vec<usize> {
+    let entries = |line: &StoryLine| match line.difference {
+        Difference::Wrong { write, .. } => Some(write.into_iter().chain([line.index]).collect()),
+        _ => None,
+    };
+    story.lines.iter().find_map(entries).unwrap_or_default()
+}
+
 impl AccountPage<'_> {
     /// What the first screen of a terminal has, except for the differences.
     fn header(&self, answer: &Answer, page: &Page<'_>) -> String {
@@ -80,6 +89,7 @@ impl AccountPage<'_> {
             "end": outcome.ended_at.0,
             "violation": outcome.violation.as_ref().map(|violation| violation.at.0),
             "decisive": story.and_then(|story| story.faults().first()).map(|fault| fault.index),
+            "conflict": story.map(conflict_entries).unwrap_or_default(),
             "replay": page.replay,
             "has_programs": page.run.runner.environment(&[]).is_some(),
         });

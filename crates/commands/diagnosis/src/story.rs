@@ -1,5 +1,6 @@
 //! Puts the diagnosis of a failed run of programs or services into words.
 
+mod conflict;
 mod last_output;
 
 use seedstorm_account::difference::{Cause, Difference, FaultStory, Story, StoryLine};
@@ -13,6 +14,7 @@ use seedstorm_cli::report::run::first_screen::LOGS;
 use seedstorm_cli::report::run::message;
 use seedstorm_cli::report::terminal::{clipped, count, plural, short_duration};
 use seedstorm_kernel::sim::Outcome;
+use seedstorm_model::conflict::Conflict;
 use seedstorm_model::label::Label;
 use seedstorm_model::process::capture::{Survival, UnsyncedChange};
 use seedstorm_oracle::results::Rule;
@@ -26,30 +28,32 @@ pub(crate) struct Extent {
     characters: usize,
     /// The number of unsynced changes of a node.
     changes: usize,
-    /// Whether long paths, padding and the dates of log lines are left out.
+    /// The number of faults at the time of a wrong result.
+    faults: usize,
+    /// Whether long paths, and the dates and the padding of log lines are left out.
     is_abridged: bool,
 }
 
 impl Extent {
     fn outcome(self, text: &str) -> String {
-        let is_long = self.is_abridged && text.len() > self.characters;
+        let is_long = text.len() > SHORT.characters;
         clipped(&if is_long { without_padding(text) } else { text.to_owned() }, self.characters)
     }
 
     /// The text of an entry.
     fn text(self, entry: &Entry) -> String {
         match entry.kind {
-            _ if !self.is_abridged => entry.text.trim().to_owned(),
+            Kind::Log if !self.is_abridged => entry.text.trim().to_owned(),
             Kind::Log => without_padding(without_timestamp(entry.text.trim())),
-            Kind::Call => with_short_paths(&without_padding(&entry.text)),
-            _ => without_padding(&entry.text),
+            Kind::Call if self.is_abridged => with_short_paths(&without_padding(&entry.text)),
+            _ => without_padding(entry.text_without_id()),
         }
     }
 }
 
 /// The extents for the terminal and for the HTML report.
-pub(crate) const SHORT: Extent = Extent { characters: 90, changes: 6, is_abridged: true };
-pub(crate) const LONG: Extent = Extent { characters: 240, changes: 200, is_abridged: false };
+pub(crate) const SHORT: Extent = Extent { characters: 90, changes: 6, faults: 2, is_abridged: true };
+pub(crate) const LONG: Extent = Extent { characters: 240, changes: 200, faults: 5, is_abridged: false };
 
 /// How many frames of a stack an answer has.
 const MOST_FRAMES: usize = 24;
@@ -96,6 +100,9 @@ pub(crate) fn answer(diagnosis: &Diagnosis, outcome: &Outcome, names: &NodeNames
     let (story, violation) = (diagnosis.story.as_ref()?, outcome.violation.as_ref()?);
     let telling = Telling { diagnosis, story, names, extent };
     let mut answer = message::of_evidence(&violation.property, &violation.evidence, names);
+    if let Some(conflict) = Conflict::of(&violation.evidence) {
+        answer.messages = telling.conflict_rows(&conflict, &violation.evidence);
+    }
     last_output::complete(&mut answer, violation, &diagnosis.failing, story.test.as_ref());
     // The evidence of a tokio service does not have its name.
     if let (SERVICE_ENDED, [node, ..]) = (&*answer.title, &violation.evidence.nodes[..]) {
@@ -149,7 +156,12 @@ impl Telling<'_> {
     }
 
     fn id(&self, fault: &FaultStory) -> &str {
-        self.entry(fault.index).impact.as_ref().map_or("", |impact| &impact.id)
+        self.id_at(fault.index)
+    }
+
+    /// The id of the fault with this entry.
+    fn id_at(&self, index: usize) -> &str {
+        self.entry(index).impact.as_ref().map_or("", |impact| &impact.id)
     }
 
     /// A request in a few words.
@@ -186,9 +198,12 @@ impl Telling<'_> {
                 if *is_confirmed { text } else { format!("probably {text}") }
             }
             Cause::FaultPoints => "the program's own fault points; the run passes if none of them is hit".to_owned(),
-            Cause::Race => "timing or random numbers: it needs no fault, and another seed passes".to_owned(),
+            Cause::Race => {
+                "timing or random numbers: it needs no fault, and the same run passes with other timing".to_owned()
+            }
             Cause::AlwaysFails { runs: 0 | 1 } => "it fails without any fault".to_owned(),
             Cause::AlwaysFails { runs } => format!("it fails without any fault, in {runs} of {runs} runs"),
+            Cause::NotExamined => String::new(),
             Cause::Unknown if self.story.all_faults == 0 => "not known; no fault had taken effect".to_owned(),
             Cause::Unknown => {
                 let faults = plural(self.story.all_faults as u64, "fault");
@@ -204,6 +219,7 @@ impl Telling<'_> {
             Cause::Faults { is_confirmed, .. } if !is_confirmed || !blamed().all(|impact| impact.stops_nodes) => None,
             Cause::Faults { .. } if blamed().any(Impact::has_lost_data) => Some(Needs::PowerFailures),
             Cause::Faults { .. } => Some(Needs::Restarts),
+            Cause::NotExamined => (self.story.all_faults == 0).then_some(Needs::NoFault),
             Cause::FaultPoints | Cause::Unknown => None,
         }
     }
@@ -252,7 +268,11 @@ impl Telling<'_> {
     fn contrast(&self, line: &StoryLine) -> (&'static str, String) {
         let other = if self.diagnosis.passing.is_some() { "passing run" } else { "at other times" };
         match line.difference {
-            Difference::Fault | Difference::Delay => (LineKind::Fault.name(), String::new()),
+            Difference::Concurrent if self.is_needless(line.index) => {
+                (LineKind::Fault.name(), "the failure does not need it".to_owned())
+            }
+            Difference::Fault | Difference::Delay | Difference::Concurrent => (LineKind::Fault.name(), String::new()),
+            Difference::Harmed { fault } => ("failed", format!("because of the fault `{}`", self.id_at(fault))),
             Difference::Answer { usual } => {
                 let usual = &self.diagnosis.usual().entries[usual].outcome;
                 let usual = if usual.is_empty() { "succeeds" } else { usual };
@@ -272,8 +292,7 @@ impl Telling<'_> {
             Difference::Overtook { other } => ("overtook", format!("only here, it precedes {}", self.mention(other))),
             Difference::Acknowledged => ("acknowledged", "acknowledged, but missing later".to_owned()),
             Difference::Refused => ("refused", "refused, but read later".to_owned()),
-            Difference::Wrong { is_stale: true, .. } => ("wrong", "wrong: it returned an older value".to_owned()),
-            Difference::Wrong { is_empty, refused, .. } => ("wrong", self.why_wrong(is_empty, refused)),
+            Difference::Wrong { reason, write, usual } => ("wrong", self.why_wrong(reason, write, usual)),
             Difference::Reconnected => ("reconnected", "on a new connection".to_owned()),
             Difference::Resembles { first } => (
                 LineKind::Repeated.name(),
@@ -281,20 +300,6 @@ impl Telling<'_> {
             ),
             Difference::Exit => ("exit", String::new()),
             Difference::Context => (LineKind::Context.name(), String::new()),
-        }
-    }
-
-    fn why_wrong(&self, is_empty: bool, refused: Option<usize>) -> String {
-        match refused.map(|write| self.entry(write)) {
-            Some(write) if write.kind == Kind::Request => {
-                format!(
-                    "wrong: it returned a write that the server had refused with {}",
-                    self.extent.outcome(&write.outcome)
-                )
-            }
-            Some(_) => "wrong: it returned a write that the server had refused".to_owned(),
-            None if is_empty => "wrong: it found no value".to_owned(),
-            None => "wrong: no order of the operations gives this result".to_owned(),
         }
     }
 

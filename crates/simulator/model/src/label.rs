@@ -47,9 +47,17 @@ pub enum Label {
     InTurn,
     /// How a race can be fixed.
     Remedy,
+    /// A write to a store that contradicts a result.
+    Write,
+    /// A read of that key.
+    Read,
+    /// Why their results are impossible together.
+    Wrong,
+    /// The faults at their time.
+    Faults,
 }
 
-const NAMES: [(Label, &str); 20] = [
+const NAMES: [(Label, &str); 24] = [
     (Label::Fault, "fault"),
     (Label::Replay, "replay it"),
     (Label::Intended, "intended?"),
@@ -70,6 +78,10 @@ const NAMES: [(Label, &str); 20] = [
     (Label::Together, "together"),
     (Label::InTurn, "in turn"),
     (Label::Remedy, "to fix"),
+    (Label::Write, "write"),
+    (Label::Read, "read"),
+    (Label::Wrong, "wrong"),
+    (Label::Faults, "faults"),
 ];
 
 impl Label {

@@ -2,9 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::conflict::Access;
 use crate::fault::draw::Placement;
 use crate::process::Process;
-use crate::process::capture::Found;
 use seedstorm_base::ids::{ClientId, NodeId, OpId};
 use seedstorm_base::rng::RandomSource;
 use seedstorm_base::time::Span;
@@ -71,9 +71,9 @@ pub trait Workload<P: Process>: Sized {
         None
     }
 
-    /// What the operation has found in its key, if the reply of a store says that.
+    /// An operation and its reply in the words of reports, if it is one of a store.
     #[doc(hidden)]
-    fn found(_reply: &P::Reply) -> Option<Found> {
+    fn access(_op: &P::Op, _reply: Option<&P::Reply>) -> Option<Access> {
         None
     }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::{Span, Time};
+use seedstorm_model::conflict::Conflict;
 use seedstorm_model::property::Violation;
 use seedstorm_wire::CallKind;
 
@@ -33,8 +34,8 @@ pub struct Comparison<'a> {
     pub(crate) decided: usize,
     /// How each of these differs, if it is a request, a connection or a system call.
     pub(crate) differences: Vec<Option<Difference>>,
-    /// The operations that reveal a lost write.
-    pub(crate) witnesses: Vec<usize>,
+    /// The operations that are impossible together, if the failure is a wrong result of a store.
+    pub(crate) conflict: Option<Conflict>,
     /// The entries that mention each word of the evidence.
     pub(crate) mentions: BTreeMap<&'a str, Vec<usize>>,
     /// Whether the scenario's clients send random operations. Two correct runs then have different answers.
@@ -55,9 +56,10 @@ impl<'a> Comparison<'a> {
     /// Aligns the account of a run that has this violation with that of a passing run, if there is one.
     #[must_use]
     pub fn new(failing: &'a Account, passing: Option<&'a Account>, violation: &'a Violation) -> Self {
-        let (test, witnesses) =
-            (failing.failed_test(violation, passing), subject::witnesses(violation, &failing.entries));
-        let end = witnesses.iter().filter_map(|&index| failing.entries[index].until).fold(violation.at, Time::max);
+        let (test, conflict) = (failing.failed_test(violation, passing), Conflict::of(&violation.evidence));
+        // The checker may have rejected a write, so the operation that shows its loss can come after the violation.
+        let steps = conflict.iter().flat_map(|it| it.steps().chain(&it.context));
+        let end = steps.map(|step| step.ended.unwrap_or(step.sent)).fold(violation.at, Time::max);
         let is_reported = |test: &&TestRun| violation.evidence.nodes.contains(&test.node);
         let end = test.filter(is_reported).and_then(|test| test.ended).map_or(end, |ended| ended.min(end));
         let entries = &failing.entries[..failing.entries.partition_point(|entry| entry.at <= end)];
@@ -88,7 +90,7 @@ impl<'a> Comparison<'a> {
             entries,
             decided: test.and_then(|it| after_final_error(it, entries)).unwrap_or(entries.len()),
             differences,
-            witnesses,
+            conflict,
             mentions,
             has_clients,
             renamings,

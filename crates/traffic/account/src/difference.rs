@@ -4,6 +4,7 @@
 //! failing one if no run has passed.
 
 use seedstorm_base::time::{Span, Time};
+use seedstorm_model::conflict::Reason;
 
 use crate::entry::TestRun;
 
@@ -19,6 +20,9 @@ pub struct Story {
     pub cause: Cause,
     /// How many faults had taken effect by the violation.
     pub all_faults: usize,
+    /// If the failure is a wrong result of a store: the entries of the faults that were in effect between the write and
+    /// the read. The most relevant comes first.
+    pub concurrent_faults: Vec<usize>,
     /// Its lines, in the order of time. [`best`](Self::best) selects fewer.
     pub lines: Vec<StoryLine>,
     /// The entries of the errors and the frames that the caller of a broken call has logged only in this run. If
@@ -49,6 +53,8 @@ pub enum Cause {
         /// How many runs without faults have failed.
         runs: usize,
     },
+    /// No further run was made to find the cause.
+    NotExamined,
     /// Nothing points to a particular fault, or the search was stopped.
     #[default]
     Unknown,
@@ -89,6 +95,13 @@ pub struct StoryLine {
 pub enum Difference {
     /// It is a fault that is blamed.
     Fault,
+    /// It is a fault that is not blamed, but was in effect at the time of a wrong result.
+    Concurrent,
+    /// A request or a connection has failed because of a fault.
+    Harmed {
+        /// The entry of that fault.
+        fault: usize,
+    },
     /// A fault that is blamed has delayed a thread here.
     Delay,
     /// A request has failed, or has got another answer.
@@ -137,12 +150,12 @@ pub enum Difference {
     Refused,
     /// The result of this operation is impossible.
     Wrong {
-        /// Whether it has found no value in its key.
-        is_empty: bool,
-        /// Whether it has a value that an acknowledged write had replaced.
-        is_stale: bool,
-        /// The write whose value it has returned, if that had failed.
-        refused: Option<usize>,
+        /// Why it is.
+        reason: Reason,
+        /// The write that contradicts it.
+        write: Option<usize>,
+        /// The same operation in the passing run.
+        usual: Option<usize>,
     },
     /// A program or a child process has exited or crashed.
     Exit,

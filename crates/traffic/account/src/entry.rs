@@ -5,8 +5,8 @@ use std::sync::Arc;
 use seedstorm_base::digits::{count, plural};
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::{Span, Time};
-use seedstorm_history::operations::Answer as Outcome;
-use seedstorm_model::process::capture::{Found, UnsyncedChange};
+use seedstorm_model::conflict::Access;
+use seedstorm_model::process::capture::UnsyncedChange;
 use seedstorm_wire::{Answer, CallKind, Operation, Verb};
 use serde::Serialize;
 
@@ -121,11 +121,8 @@ pub(crate) enum Topic {
     Replacement,
     /// The fault with this id delays a thread.
     Delay(Box<str>),
-    /// An operation of a client, with its outcome once it has ended.
-    Operation {
-        answer: Option<Outcome>,
-        found: Option<Found>,
-    },
+    /// An operation on a store, by a client on this node.
+    Access(NodeId, Box<Access>),
 }
 
 /// How a fault can do harm.
@@ -155,6 +152,8 @@ pub struct Impact {
     pub nodes: NodeSet,
     /// The links, each from some nodes to others.
     pub links: Vec<[NodeSet; 2]>,
+    /// If it is a partition into two parts: a sentence such as `node2 was cut off from node0, node1`.
+    pub isolation: Option<String>,
     /// Whether the nodes are down while it lasts.
     pub stops_nodes: bool,
     /// Whether it has struck a single call.

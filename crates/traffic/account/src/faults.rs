@@ -30,6 +30,15 @@ fn links_in_words(links: &[[NodeSet; 2]], names: &NodeNames) -> String {
     if all.is_empty() { "on all links".to_owned() } else { all.join("; ") }
 }
 
+/// Says who is cut off, if the fault is a partition into two parts. That is the smaller part.
+pub(crate) fn isolation(fault: &Fault, links: &[[NodeSet; 2]], names: &NodeNames) -> Option<String> {
+    let (Fault::Partition { .. }, [[one, other], back]) = (fault, links) else { return None };
+    let (few, many) = if one.len() <= other.len() { (one, other) } else { (other, one) };
+    let verb = if few.len() == 1 { "was" } else { "were" };
+    let is_mutual = back.each_ref() == [other, one];
+    is_mutual.then(|| format!("{} {verb} cut off from {}", listed(few, names), listed(many, names)))
+}
+
 /// What the fault does, and whether its nodes are down afterwards.
 fn effect(fault: &Fault, who: &str, links: &str) -> (String, bool) {
     let text = match fault {

@@ -47,6 +47,7 @@ struct Fault<'a> {
     id: &'a str,
     nodes: Vec<u32>,
     links: Vec<[Vec<u32>; 2]>,
+    isolation: Option<&'a str>,
     stops_nodes: bool,
 }
 
@@ -87,7 +88,8 @@ impl<'a> Columns<'a> {
             all.faults.extend(entry.impact.as_deref().map(|impact| {
                 let listed = |nodes: &NodeSet| nodes.iter().map(|node| node.0).collect();
                 let links = impact.links.iter().map(|link| link.each_ref().map(listed)).collect();
-                Fault { position, id: &impact.id, nodes: listed(&impact.nodes), links, stops_nodes: impact.stops_nodes }
+                let (nodes, isolation) = (listed(&impact.nodes), impact.isolation.as_deref());
+                Fault { position, id: &impact.id, nodes, links, isolation, stops_nodes: impact.stops_nodes }
             }));
             last = (id, entry.at);
         }

@@ -6,6 +6,7 @@ use seedstorm_base::ids::{NodeId, NodeNames};
 use seedstorm_base::time::Time;
 use seedstorm_history::operations::Answer;
 use seedstorm_kernel::sim::{Record, RecordKind, answer_name};
+use seedstorm_model::conflict::Access;
 use seedstorm_model::failure::Exit;
 use seedstorm_model::fault::{FaultPlan, Target};
 use seedstorm_model::process::capture::{CallResult, Captured, LifecycleEvent, NodeEvent, SystemCall};
@@ -171,10 +172,13 @@ impl Recorder {
         entry.until = Some(at);
         entry.is_unfinished = false;
         if let Some(answer) = answer {
-            answer_name(answer).clone_into(&mut entry.outcome);
             entry.is_bad = answer != Answer::Ok;
-            let found = if let Topic::Operation { found, .. } = &mut entry.topic { found.take() } else { None };
-            entry.topic = Topic::Operation { answer: Some(answer), found };
+            entry.outcome = match (entry.access(), answer) {
+                (None, _) => answer_name(answer).to_owned(),
+                (Some((_, access)), Answer::Ok) => clipped(access.answered.clone(), LONGEST),
+                (Some(_), Answer::Fail) => Access::FAILED.to_owned(),
+                (Some(_), Answer::Info) => Access::UNKNOWN.to_owned(),
+            };
         }
     }
 
@@ -219,18 +223,28 @@ impl Recorder {
                 self.timeline.add(Entry { is_bad: true, topic: Topic::ChildExit, ..entry });
             }
             NodeEvent::ClientCommand { operation, server, command, output } => {
-                if let Some(entry) = self.operations.get(&operation).and_then(|&id| self.timeline.get(id)) {
+                if let Some(entry) = self.open_operation(&operation) {
                     entry.node = Some(server);
                     entry.details = [format!("$ {command}"), output].map(|line| clipped(line, LONGEST)).into();
                 }
             }
-            NodeEvent::Found { operation, found } => {
-                if let Some(entry) = self.operations.get(&operation).and_then(|&id| self.timeline.get(id)) {
-                    entry.topic = Topic::Operation { answer: None, found: Some(found) };
-                }
+            NodeEvent::ServerChosen { operation, server } => {
+                self.open_operation(&operation).into_iter().for_each(|entry| entry.node = Some(server));
             }
+            NodeEvent::Access { operation, access } => self.describe_operation(&operation, node, access),
             NodeEvent::Line(_) | NodeEvent::File(_) | NodeEvent::Exported(_) => {}
         }
+    }
+
+    fn open_operation(&mut self, id: &str) -> Option<&mut Entry> {
+        self.timeline.get(*self.operations.get(id)?)
+    }
+
+    /// Replaces the text that an operation has in the trace.
+    fn describe_operation(&mut self, id: &str, client: NodeId, access: Access) {
+        let Some(entry) = self.open_operation(id) else { return };
+        entry.text = clipped(format!("{id} {}", access.asked), LONGEST);
+        entry.topic = Topic::Access(client, Box::new(access));
     }
 
     /// Adds a read or a write to the latest entry, if that is one of the same file in the same turn.
@@ -321,6 +335,7 @@ impl Recorder {
             if let (true, Target::Nodes(nodes)) = (impact.nodes.is_empty() && impact.links.is_empty(), &fault.who) {
                 impact.nodes.clone_from(nodes);
             }
+            impact.isolation = faults::isolation(&fault.kind, &impact.links, names);
             impact.is_at_request = fault.kind.request().is_some();
             let after = anchors.get(&*fault.id).copied();
             (entry.text, impact.stops_nodes) = faults::describe(fault, (&impact.nodes, &impact.links), after, names);

@@ -30,6 +30,9 @@ impl Comparison<'_> {
             rows.extend(std::iter::from_fn(|| missing.next_if(|it| it.0 < entry.at.0 as usize)).map(of_missing));
             let mut row = Row { usual: self.pairs.usual[index], failing: Some(index), differs: false, skipped: 0 };
             let line = lines.iter().find(|line| row.shows(line));
+            if let Some(Difference::Wrong { usual: Some(usual), .. }) = line.map(|it| it.difference) {
+                row.usual = Some(passing.account.line_of(usual));
+            }
             row.differs = line
                 .is_some_and(|it| !matches!(it.difference, Difference::Context | Difference::Acknowledged))
                 || self.differences.get(index).is_some_and(Option::is_some)
@@ -45,9 +48,11 @@ impl Comparison<'_> {
     /// The rows around the lines of a story, and the position of the first difference among the decisive lines.
     pub(crate) fn rows(&self, lines: &[StoryLine], decisive: &[StoryLine]) -> (Vec<Row>, Option<usize>) {
         let all = self.passing.as_ref().map(|passing| self.all_rows(passing, lines)).unwrap_or_default();
+        // The requests around those of a conflict are about other keys.
+        let around = if self.conflict.is_some() { 0 } else { AROUND };
         let mut is_kept = vec![false; all.len()];
         for place in lines.iter().filter_map(|line| all.iter().position(|row| row.shows(line))) {
-            is_kept[place.saturating_sub(AROUND)..all.len().min(place + AROUND + 1)].fill(true);
+            is_kept[place.saturating_sub(around)..all.len().min(place + around + 1)].fill(true);
         }
         let (mut rows, mut next) = (Vec::new(), 0);
         for (place, row) in all.into_iter().enumerate().filter(|&(place, _)| is_kept[place]) {

@@ -4,6 +4,7 @@
 //! has the best line of several kinds, and not ten errors of one kind. Ranks up to 9 are for what usually names the
 //! cause, and those from 16 on only fill a long story.
 
+mod conflict;
 mod logs;
 mod reconnects;
 mod requests;
@@ -69,7 +70,13 @@ impl Comparison<'_> {
         }
         selection.add_subject();
         selection.add_surroundings();
+        let mut concurrent_faults = Vec::new();
+        if let Some(conflict) = &self.conflict {
+            concurrent_faults = selection.faults_during(conflict);
+            selection.focus_on(conflict, &concurrent_faults);
+        }
         (story.lines, story.logged) = (selection.in_order(), selection.logged);
+        story.concurrent_faults = concurrent_faults;
         story.lines = story.first_ranks(MOST_LINES);
         (story.rows, story.parting) = self.rows(&story.lines, &story.best(DECISIVE));
         story

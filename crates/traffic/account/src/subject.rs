@@ -2,14 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use seedstorm_kernel::sim::{Verbatim, kind_of};
 use seedstorm_model::failure::FAILED_TEST;
-use seedstorm_model::property::{Evidence, Violation};
+use seedstorm_model::property::Evidence;
 
 use crate::entry::{Entry, Kind};
-
-/// A run with at most this many faults may need all of them.
-const MOST_FAULTS: usize = 4;
 
 /// A word that more entries have says nothing.
 const MOST_MENTIONS: usize = 24;
@@ -49,36 +45,5 @@ pub(crate) fn mentions<'a>(evidence: &'a Evidence, entries: &[Entry]) -> BTreeMa
         }
     }
     found.retain(|_, all| (1..=MOST_MENTIONS).contains(&all.len()));
-    found
-}
-
-/// Whether an operation of the key-value workload is a read, by its kind.
-fn is_read(operation: &str) -> bool {
-    kind_of(&Verbatim(operation)) == "get"
-}
-
-/// The operations that reveal a lost write: the next successful ones with its key, up to the first read.
-///
-/// The checker of linearizability names the write, so the fault that has lost it may come after the violation. If a run
-/// has few faults, the first such operation after the last fault counts too.
-pub(crate) fn witnesses(violation: &Violation, entries: &[Entry]) -> Vec<usize> {
-    let value = |wanted: &str| violation.evidence.values.iter().find(|(name, _)| name == wanted).map(|it| &it.1);
-    let Some(key) = value("key").filter(|_| value("asked").is_some_and(|asked| !is_read(asked))) else {
-        return Vec::new();
-    };
-    let reveals = |entry: &Entry| {
-        entry.kind == Kind::Operation
-            && entry.at >= violation.at
-            && !entry.is_bad
-            && !entry.is_unfinished
-            && identifiers(&entry.text).any(|word| word == key)
-    };
-    let mut found: Vec<usize> = (0..entries.len()).filter(|&index| reveals(&entries[index])).take(3).collect();
-    // The text of an operation's entry is its id, and then the operation.
-    let reads = |&index: &usize| entries[index].text.split_once(' ').is_some_and(|(_, operation)| is_read(operation));
-    found.truncate(found.iter().position(reads).map_or(3, |read| read + 1));
-    let faults: Vec<usize> = (0..entries.len()).filter(|&index| entries[index].kind == Kind::Fault).collect();
-    let last = faults.last().filter(|&&last| faults.len() <= MOST_FAULTS && found.iter().all(|&index| index < last));
-    found.extend(last.and_then(|&last| (last..entries.len()).find(|&index| reveals(&entries[index]))));
     found
 }

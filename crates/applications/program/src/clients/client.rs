@@ -23,9 +23,11 @@ use seedstorm_application::secrets::Secrets;
 use seedstorm_application::settings::{ClientKind, Settings, Sql};
 use seedstorm_base::ids::{NodeId, OpId};
 use seedstorm_base::rng::Stream;
+use seedstorm_kernel::capture;
 use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_kv::kv::{Answer, Op, Reply};
+use seedstorm_model::process::capture::NodeEvent;
 
 use super::records::Records;
 use super::script::Script;
@@ -130,6 +132,7 @@ impl Client for BuiltInClients {
     fn begin(&mut self, mut attempt: Attempt<'_>, _: Option<&mut Server>, records: &mut Records) {
         let server = attempt.choose_server(records);
         let Attempt { id, op, random, .. } = attempt;
+        capture::report(|| NodeEvent::ServerChosen { operation: id.to_string(), server });
         let (config, network, values) = (Rc::clone(&self.config), Rc::clone(&self.network), Rc::clone(&self.values));
         self.open.push((
             id,

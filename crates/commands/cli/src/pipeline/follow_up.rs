@@ -10,15 +10,17 @@ use seedstorm_campaign::runner::RunOptions;
 use seedstorm_campaign::shrink::{self, ShrinkBudget};
 use seedstorm_kernel::panics::{CaughtPanic, catch_panic};
 use seedstorm_kernel::sim::Outcome;
+use seedstorm_model::conflict::Conflict;
 
 use super::budget::Share;
 use super::case::{Case, Pipeline};
 use super::files::save_shrunk;
-use super::inspector::{Diagnoser, INSPECTOR, Known};
+use super::inspector::{Diagnoser, DiagnosisRequest, INSPECTOR, Known};
+use super::recording::Recording;
 use super::reproducer_file::default_output;
 use super::run_page::Extras;
 use super::run_request::RunRequest;
-use super::saved_report::SavedReport;
+use super::saved_report::{SavedReport, store_answer};
 use crate::report::html::link;
 use crate::report::run::setup::{RunSetup, drawn_settings};
 use crate::report::terminal::plural;
@@ -87,11 +89,18 @@ impl Pipeline<'_> {
         RunRequest { runner: self.job.runner, scenario: &reproducer.scenario, plan: &reproducer.plan }
     }
 
-    /// Writes the report of a case. Without reports, a state machine's run still gets its story.
+    /// Writes the report of a case. Without reports, a state machine's run still gets its story, and a wrong result of
+    /// a store its nodes and faults.
     pub fn explain(&self, case: &mut Case, outcome: &Outcome, comparison: Comparison<'_>) -> Result<(), CliError> {
         let (request, stop) = (self.request(case), self.budget.final_flag());
         if !self.files.has_reports && !request.runner.capabilities().has_requests_and_logs {
             case.kept.explanation = request.explain(outcome, stop);
+        } else if !self.files.has_reports && outcome.violation.iter().any(|it| Conflict::of(&it.evidence).is_some()) {
+            let options = DiagnosisRequest { is_single_run: true, ..DiagnosisRequest::default() };
+            match Recording::of(&request, outcome, (comparison.diagnoser, options), stop)? {
+                Some(recording) => store_answer(recording.answer, &mut case.kept),
+                None => self.note_difference(case),
+            }
         }
         // The page of a run that exceeded its event budget is very large, and shows no more than the text report.
         if !self.files.has_reports || outcome.is_endless() {

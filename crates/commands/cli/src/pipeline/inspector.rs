@@ -59,6 +59,8 @@ pub struct DiagnosisRequest<'a> {
     pub until: Option<Time>,
     /// What earlier runs have shown, if the failure needs no fault. It replaces the search for a passing run.
     pub known: Option<&'a Known>,
+    /// Whether only the failing run is recorded, and no further run looks for the cause.
+    pub is_single_run: bool,
 }
 
 /// What is known about a failure that needs no fault.

@@ -26,6 +26,7 @@ use seedstorm_campaign::runner::{RunOptions, Runner, prepare};
 use seedstorm_kernel::scenario::Expect;
 use seedstorm_kernel::sim::Outcome;
 use seedstorm_model::explain::Explanation;
+use seedstorm_model::label::Label;
 
 /// A report in its file.
 pub(crate) struct SavedReport {
@@ -93,7 +94,13 @@ impl SavedReport {
             ..Extras::default()
         };
         let mut saved = Self::of((&run, &outcome), (file, &replay), extras, &AtomicBool::new(false))?;
-        saved.answer.iter_mut().for_each(|answer| answer.is_shrunk = true);
+        if let Some(answer) = &mut saved.answer {
+            answer.is_shrunk = true;
+            // Shrinking removes faults, so these are not those of the reproducer.
+            if let Some(place) = Label::Faults.position_in(&answer.messages) {
+                answer.messages[place].1.insert_str(0, "in the shrunk run, ");
+            }
+        }
         Ok(saved)
     }
 
@@ -110,7 +117,8 @@ impl SavedReport {
     }
 }
 
-fn store_answer(answer: Option<Answer>, kept: &mut Artifacts) {
+/// Notes the answer to a failure in its finding.
+pub(super) fn store_answer(answer: Option<Answer>, kept: &mut Artifacts) {
     if let Some(answer) = answer {
         kept.story = first_screen::plain(&answer).lines().map(str::to_owned).collect();
         kept.diagnosis = Some(answer);

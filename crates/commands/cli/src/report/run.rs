@@ -4,6 +4,7 @@ pub mod abridged;
 pub mod answer_page;
 pub(crate) mod brief;
 pub mod chance_chart;
+pub mod conflict;
 pub mod excerpt;
 pub(super) mod explanation;
 pub mod first_screen;

@@ -5,10 +5,12 @@ use std::path::Path;
 use seedstorm_campaign::campaign::{Artifacts, Finding, ScenarioResults};
 use seedstorm_campaign::shrink::ShrinkListener;
 use seedstorm_kernel::activity::SlowRun;
+use seedstorm_model::conflict::Conflict;
 use seedstorm_model::label::Label;
 
 use super::heartbeat;
 use super::shell::{command, quote};
+use crate::report::run::conflict;
 use crate::report::terminal::{clipped, without_colours};
 
 /// What a campaign is doing. Places are counted from 0.
@@ -112,7 +114,8 @@ impl Event<'_> {
 fn failed_run(file: &str, finding: &Finding, kept: Option<&Artifacts>) -> String {
     const MOST: usize = 120;
     let evidence = &finding.first.evidence;
-    let whole = without_colours(&evidence.to_string());
+    let whole =
+        Conflict::of(evidence).map_or_else(|| without_colours(&evidence.to_string()), |it| conflict::sentence(&it));
     // An output usually ends with its error, which must not be cut off.
     let evidence = match (evidence.details().last().and_then(Label::of), whole.char_indices().nth_back(MOST * 2 / 3)) {
         (Some(Label::LastOutput), Some((end, _))) if end > MOST / 3 => {

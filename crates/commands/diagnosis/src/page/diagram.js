@@ -33,6 +33,8 @@ class Diagram {
     this.view = [0, account.end];
     /** The arrows that were drawn last, each with its entry and its ends. */
     this.arrows = [];
+    /** The boxes in which a click selects a fault, each with its entry. */
+    this.fault_boxes = [];
   }
 
   x(time) {
@@ -68,6 +70,14 @@ class Diagram {
     this.show(time - half, time + half);
   }
 
+  /** Shows these entries together, with a margin. */
+  show_all(entries) {
+    const { at, until } = this.account;
+    const [from, to] = [Math.min(...entries.map((n) => at[n])), Math.max(...entries.map((n) => at[n] + Math.max(until[n], 0)))];
+    const margin = Math.max((to - from) / 4, 5e6);
+    this.show(from - margin, to + margin);
+  }
+
   zoom(factor, around = (this.view[0] + this.view[1]) / 2) {
     this.show(...this.view.map((edge) => around + (edge - around) * factor));
   }
@@ -94,16 +104,17 @@ class Diagram {
     by_id("extent").textContent = this.view.map(format_instant).join(" to ");
   }
 
-  /** Writes a text unless it would cover another one. */
+  /** Writes a text unless it would cover another one. Returns its left and its right edge if it was written. */
   label(pen, text, [x, y], colours, colour) {
     const width = pen.measureText(text).width;
     const left = Math.max(this.left + 2, Math.min(x, this.width - width - 2));
-    if (this.labels.some(([a, b, at]) => left < b + 4 && a < left + width + 4 && Math.abs(at - y) < 13)) return;
+    if (this.labels.some(([a, b, at]) => left < b + 4 && a < left + width + 4 && Math.abs(at - y) < 13)) return null;
     this.labels.push([left, left + width, y]);
     [pen.fillStyle, pen.globalAlpha] = [colours.page, 0.8];
     pen.fillRect(left - 1, y - 7, width + 2, 14);
     [pen.fillStyle, pen.globalAlpha] = [colour, 1];
     pen.fillText(text, left, y);
+    return [left, left + width];
   }
 
   draw_axis(pen, colours, height) {
@@ -122,20 +133,40 @@ class Diagram {
     this.label(pen, "violation", [this.x(violation) + 3, 28], colours, colours.bad);
   }
 
+  /** Draws a band on each node that a fault has struck. Faults that strike fewer nodes are drawn last, and get the click. */
   draw_faults(pen, colours, height) {
     const { account } = this;
-    for (const { position, id, stops_nodes } of account.faults) {
-      const begins = account.at[position];
-      const [from, to] = [begins, account.until[position] < 0 ? account.end : begins + account.until[position]].map((time) => this.x(time));
-      if (to < this.left || from > this.width) continue;
-      [pen.fillStyle, pen.strokeStyle, pen.globalAlpha] = [stops_nodes ? colours.bad : colours.warning, colours.warning, 0.2];
-      const start = Math.max(from, 0);
-      for (const node of new Set(account.nodes_of(position))) pen.fillRect(start, this.y(node) - 10, Math.max(2, Math.min(to, this.width) - start), 20);
-      [pen.globalAlpha, pen.lineWidth] = [1, position === this.selected ? 2 : 1];
+    const visible = account.faults.map((fault) => {
+      const [begins, lasts] = [account.at[fault.position], account.until[fault.position]];
+      return { ...fault, struck: account.struck_by(fault), from: this.x(begins), to: this.x(lasts < 0 ? account.end : begins + lasts) };
+    }).filter(({ from, to }) => to >= this.left && from <= this.width).sort((a, b) => b.struck.length - a.struck.length);
+    this.fault_boxes = [];
+    for (const { position: n, stops_nodes, struck, from, to } of visible) {
+      [pen.fillStyle, pen.strokeStyle, pen.globalAlpha] = [stops_nodes ? colours.bad : colours.warning, colours.warning, n === this.selected ? 0.4 : 0.2];
+      const left = Math.max(from, 0);
+      const right = Math.max(left + 2, Math.min(to, this.width));
+      for (const y of struck.map((node) => this.y(node))) {
+        pen.fillRect(left, y - 10, right - left, 20);
+        this.fault_boxes.push({ n, left: left - 3, right: right + 3, top: y - 10, bottom: y + 10 });
+      }
+      [pen.globalAlpha, pen.lineWidth] = [1, n === this.selected ? 2 : 1];
       stroke(pen, [[from, 20], [from, height]], [4, 3]);
-      this.label(pen, position === this.selected ? `${id}: ${account.what(position).split(",")[0]}` : id, [from + 3, 28], colours, colours.warning);
+      this.fault_boxes.push({ n, left: from - 3, right: from + 3, top: 20, bottom: height });
     }
     pen.lineWidth = 1;
+    for (const fault of visible.toReversed()) this.label_fault(pen, colours, fault);
+  }
+
+  /** Writes the id of a fault above the lanes, and who is cut off below its band if that is wide enough. */
+  label_fault(pen, colours, { position: n, id, isolation, struck, from, to }) {
+    const write = (text, y) => {
+      const edges = this.label(pen, text, [from + 3, y], colours, colours.warning);
+      if (edges) this.fault_boxes.push({ n, left: edges[0], right: edges[1], top: y - 8, bottom: y + 8 });
+    };
+    write(n === this.selected ? `${id}: ${isolation ?? this.account.what(n).split(",")[0]}` : id, 28);
+    const room = Math.min(to, this.width) - Math.max(from, this.left);
+    const text = isolation && [isolation, "cut off"].find((it) => pen.measureText(it).width + 6 <= room);
+    if (text) write(text, this.y(struck.at(-1)) + (this.lane_height >= 50 ? 19 : 0));
   }
 
   draw_entries(pen, colours) {
@@ -150,14 +181,19 @@ class Diagram {
       }
     }
     const sampled = (all) => all.filter((_, place) => place % Math.ceil(all.length / MOST_ARROWS) === 0);
-    const [good, bad] = [0, 1].map((is_bad) => sampled(requests.filter((n) => account.is_bad[n] === is_bad && n !== this.selected)));
-    const drawn = [...good, ...bad, ...requests.filter((n) => n === this.selected)];
+    const [good, bad] = [0, 1].map((is_bad) => sampled(requests.filter((n) => account.is_bad[n] === is_bad && !this.is_marked(n))));
+    const drawn = [...good, ...bad, ...requests.filter((n) => this.is_marked(n))];
     this.arrows = drawn.map((n) => this.draw_arrow(pen, colours, n, requests.length > 300));
     for (const { n, from, to } of this.arrows.toReversed().slice(0, requests.length > 80 ? 8 : 80)) {
-      const [text, part] = [account.texts[account.text[n]], 0.3 + (n % 3) * 0.2];
+      const [text, part] = [without_padding(account.texts[account.text[n]]), 0.3 + (n % 3) * 0.2];
       const place = [from[0] + (to[0] - from[0]) * part + 4, from[1] + (to[1] - from[1]) * part];
       this.label(pen, text.length > 28 ? `${text.slice(0, 27)}…` : text, place, colours, account.is_bad[n] ? colours.bad : colours.ink);
     }
+  }
+
+  /** Whether an entry is selected, or is one of the operations that are impossible together. */
+  is_marked(n) {
+    return n === this.selected || this.account.conflict.includes(n);
   }
 
   draw_arrow(pen, colours, n, is_crowded) {
@@ -167,8 +203,8 @@ class Diagram {
     const from = [x(0), own];
     const to = is_lost ? [from[0] + 6, own + (other - own) * (account.arrived[n] < 0 ? 0.85 : 1)] : [x(account.arrived[n]), other];
     if (own === other) to[1] -= 12;
-    pen.strokeStyle = pen.fillStyle = account.is_bad[n] ? colours.bad : n === this.selected ? colours.ink : colours.accent;
-    [pen.lineWidth, pen.globalAlpha] = [n === this.selected ? 2.5 : 1.2, is_crowded && !account.is_bad[n] ? 0.35 : 1];
+    pen.strokeStyle = pen.fillStyle = account.is_bad[n] ? colours.bad : this.is_marked(n) ? colours.ink : colours.accent;
+    [pen.lineWidth, pen.globalAlpha] = [this.is_marked(n) ? 2.5 : 1.2, is_crowded && !account.is_bad[n] && !this.is_marked(n) ? 0.35 : 1];
     stroke(pen, [from, to]);
     const angle = Math.atan2(to[1] - from[1], to[0] - from[0]);
     if (!is_crowded) stroke(pen, [-0.45, null, 0.45].map((turn) => (turn === null ? to : [to[0] - 8 * Math.cos(angle + turn), to[1] - 8 * Math.sin(angle + turn)])));
@@ -194,7 +230,7 @@ class Diagram {
     if (account.violation !== null) pen.fillRect(x(account.violation), 0, 2, 26);
   }
 
-  /** Returns the entry at a point: the nearest arrow, or else the entry that is nearest in time. */
+  /** Returns the entry at a point: an arrow that is very near, a fault, the nearest arrow, or else the entry that is nearest in time. */
   entry_at(x, y) {
     const distance = ({ from, to }) => {
       const [dx, dy] = [to[0] - from[0], to[1] - from[1]];
@@ -202,6 +238,9 @@ class Diagram {
       return Math.hypot(from[0] + part * dx - x, from[1] + part * dy - y);
     };
     const near = this.arrows.filter((arrow) => distance(arrow) < 8).sort((a, b) => distance(a) - distance(b));
+    const fault = this.fault_boxes.findLast(({ left, right, top, bottom }) => x >= left && x <= right && y >= top && y <= bottom);
+    // In a crowded view, every point of a band is near an arrow.
+    if (fault && (near.length !== 1 || distance(near[0]) > 3)) return fault.n;
     return near[0]?.n ?? Math.min(this.account.position_at(this.time_at(x - 3)), this.account.length - 1);
   }
 }

@@ -55,7 +55,7 @@ class Log {
       const style = account.fault_at.has(n) ? "warning" : account.is_bad[n] ? "bad" : account.kind_of(n) === "call" ? "quiet" : "";
       [row.className, row.style.top, row.dataset.entry] = [`row ${style} ${n === this.selected ? "chosen" : ""}`, `${(first + place) * ROW}px`, n];
       who.textContent = account.who(n);
-      row.append(format_instant(account.at[n]), who, account.what(n));
+      row.append(format_instant(account.at[n]), who, without_padding(account.what(n)));
       return row;
     });
     by_id("rows").replaceChildren(...rows);

@@ -30,11 +30,16 @@ function choose(n) {
   if (n >= 0 && n < account.length) history.replaceState(null, "", `#e=${account.id[n]}`);
 }
 
-const to_violation = () => select(account.position_at(account.violation + 1) - 1, true);
+/** Goes to the wrong result of a store and its write, or else to the last entry before the violation. */
+function to_violation() {
+  if (account.conflict.length === 0) return select(account.position_at(account.violation + 1) - 1, true);
+  select(account.conflict.at(-1), false);
+  diagram.show_all(account.conflict);
+}
 
-/** Goes to the entry in the address, or else to the decisive fault, or else to the violation. */
+/** Goes to the entry in the address, or else to a wrong result of a store, to the decisive fault, or to the violation. */
 function follow_address() {
-  const id = /^#e=(\d+)$/.exec(location.hash)?.[1] ?? account.decisive;
+  const id = /^#e=(\d+)$/.exec(location.hash)?.[1] ?? (account.conflict.length > 0 ? null : account.decisive);
   if (id !== null) select(account.position_of(Number(id)), true);
   else if (account.violation !== null) to_violation();
   else diagram.draw();

@@ -11,6 +11,9 @@ function format_span(ns) {
   return `${Number((ns / scale).toPrecision(3))}${unit}`;
 }
 
+/** Shortens long runs of one character, other than a digit or a space, also if they are in base64. */
+const without_padding = (text) => text.replace(/([^\d ])\1{12,}…?/gu, "$1$1$1…").replace(/(?!\d{4})([A-Za-z\d]{4})\1{12,}…?/g, "$1$1$1…");
+
 /** Returns the first position in `0..length` at which `is_reached` holds, or else `length`. */
 function first_where(length, is_reached) {
   let [low, high] = [0, length];
@@ -39,6 +42,7 @@ class Account {
     this.details = new Map(this.details);
     this.processes = new Map(this.processes);
     this.fault_at = new Map(this.faults.map((fault) => [fault.position, fault]));
+    this.conflict = this.conflict.map((id) => this.position_of(id));
   }
 
   kind_of(n) {
@@ -59,6 +63,12 @@ class Account {
   nodes_of(n) {
     const fault = this.fault_at.get(n);
     return fault ? [...fault.nodes, ...fault.links.flat(2)] : [this.node[n], this.peer[n]].filter((node) => node >= 0);
+  }
+
+  /** Returns the nodes that a fault has struck. Of each link, these are those on the smaller side. */
+  struck_by({ nodes, links }) {
+    const smaller = ([from, to]) => [...(from.length <= to.length ? from : []), ...(to.length <= from.length ? to : [])];
+    return [...new Set(links.length > 0 ? links.flatMap(smaller) : nodes)];
   }
 
   who(n) {

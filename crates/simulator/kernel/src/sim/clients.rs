@@ -330,6 +330,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             |queue| fate.arrives().then(|| queue.peek_seq()),
             detail,
         );
+        self.capture_access(&attempt, None);
         if let Fate::Twice(..) = fate {
             // One copy of a duplicated request may be refused while the other takes effect.
             attempt.unsettled += 1;

@@ -7,6 +7,7 @@ use std::rc::Rc;
 use serde::{Deserialize, Serialize};
 
 use super::{NodeId, Time};
+use crate::conflict::Access;
 
 /// Something that a node has done at an instant.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -74,22 +75,20 @@ pub enum NodeEvent {
         /// How it has ended, and what it has printed.
         output: String,
     },
-    /// Its reply has told a client what a key holds.
-    Found {
+    /// One of its clients has begun an operation on a store, or has got the result.
+    Access {
         /// The id of the operation.
         operation: String,
-        /// What the key holds.
-        found: Found,
+        /// The operation in words.
+        access: Access,
     },
-}
-
-/// What an operation has found in its key.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Found {
-    /// The key has no value.
-    Nothing,
-    /// This value.
-    Value(String),
+    /// One of its clients has chosen the server for an operation.
+    ServerChosen {
+        /// The id of the operation.
+        operation: String,
+        /// The server.
+        server: NodeId,
+    },
 }
 
 /// When a test or a test command ran.

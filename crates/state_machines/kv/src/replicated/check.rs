@@ -3,5 +3,5 @@
 mod linearizable;
 mod model;
 
-pub use linearizable::Linearizable;
+pub use linearizable::{Linearizable, Rejected};
 pub use model::{Blur, Itself, Model, ModelAnswer, ModelOp};

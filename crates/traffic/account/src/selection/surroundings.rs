@@ -8,7 +8,6 @@ use super::{MOST_OF_A_KIND, Ranks, Selection};
 use crate::blame::{distance, end_of};
 use crate::difference::{Difference, FaultStory};
 use crate::entry::{Entry, Harm, Kind, Purpose, Topic};
-use crate::operations::{Culprit, Reason};
 use crate::outline::Table;
 use crate::subject::identifiers;
 
@@ -101,7 +100,9 @@ impl Selection<'_> {
                 }
             }
         }
-        self.add_operations(operation);
+        if let Some(index) = operation.and_then(|id| of.run.account.operation(id)) {
+            self.add(of.run.account.line_of(index), Difference::Context, 0);
+        }
         self.add_conflicting_facts();
     }
 
@@ -123,49 +124,6 @@ impl Selection<'_> {
         let mut during = (operation..entries.len()).take_while(|&it| entries[it].at <= until);
         self.add_first(&mut during, Ranks(rank + 4, 1), &|entry| entry.exchange.is_some());
         self.add(operation, Difference::Context, rank + 7);
-    }
-
-    /// Adds the operation that a checker has rejected, and marks the wrong result and the write that explains it.
-    fn add_operations(&mut self, rejected: Option<&str>) {
-        let (of, entries) = (self.of, self.entries);
-        let is_rejected = |it: &Entry| it.kind == Kind::Operation && it.text.split(' ').next() == rejected;
-        let Some(rejected) = entries.iter().position(is_rejected) else { return };
-        let culprit = Culprit::of(entries, &of.violation.evidence, rejected, &of.witnesses);
-        let refused = match culprit.reason {
-            Reason::Lost(write) => {
-                self.mark(write, Difference::Acknowledged);
-                None
-            }
-            Reason::Refused(write) => Some(self.mark(write, Difference::Refused)),
-            Reason::Other => None,
-        };
-        let (is_empty, is_stale) = (culprit.has_found_nothing, culprit.older.is_some());
-        self.mark(culprit.index, Difference::Wrong { is_empty, is_stale, refused });
-        if let Some(read) = culprit.earlier_read {
-            self.add(self.line_of(read), Difference::Context, 0);
-        }
-        for index in [rejected].into_iter().chain(of.witnesses.iter().copied()).chain(culprit.older) {
-            self.add(self.line_of(index), Difference::Context, 1);
-        }
-    }
-
-    /// The entry that shows an operation. A single request says more than its operation, unless it is in a pipeline.
-    fn line_of(&self, operation: usize) -> usize {
-        let until = self.entries[operation].until;
-        let requests = self.select(&|it, entry| {
-            it > operation && entry.kind == Kind::Request && until.is_some() && entry.until == until
-        });
-        if let [request] = requests[..] { request } else { operation }
-    }
-
-    /// Adds an operation with a difference that replaces any other. Returns the entry that shows it.
-    fn mark(&mut self, operation: usize, difference: Difference) -> usize {
-        let index = self.line_of(operation);
-        self.add(index, difference, 0);
-        if let Some(place) = self.position(index) {
-            self.lines[place].difference = difference;
-        }
-        index
     }
 
     fn add_around(&mut self, fault: &FaultStory, rank: usize) {

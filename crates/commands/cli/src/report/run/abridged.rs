@@ -17,17 +17,27 @@ pub fn with_short_paths(text: &str) -> String {
     text.split(' ').map(shorten).collect::<Vec<_>>().join(" ")
 }
 
-/// Shortens long runs of one character, other than a digit or a space.
+/// The padding at the start of a text: the unit that is repeated, and the text after its last repetition.
+fn padding(text: &str) -> Option<(&str, &str)> {
+    let character = text.get(..text.chars().next()?.len_utf8()).filter(|it| *it != " ");
+    let in_base64 = text.get(..4).filter(|it| it.bytes().all(|byte| byte.is_ascii_alphanumeric()));
+    let units = character.into_iter().chain(in_base64).filter(|it| !it.bytes().all(|byte| byte.is_ascii_digit()));
+    let is_long = |(unit, after): &(&str, &str)| text.len() - after.len() > MOST_REPEATS * unit.len();
+    units.map(|unit| (unit, text.trim_start_matches(unit))).find(is_long)
+}
+
+/// Shortens long runs of one character, other than a digit or a space, also if they are in base64.
 pub fn without_padding(text: &str) -> String {
     let (mut short, mut rest) = (String::new(), text);
     while let Some(first) = rest.chars().next() {
-        let (run, after) = rest.split_at(rest.len() - rest.trim_start_matches(first).len());
-        if run.len() > MOST_REPEATS * first.len_utf8() && !first.is_ascii_digit() && first != ' ' {
-            short.extend([first, first, first].into_iter().chain((!after.starts_with('…')).then_some('…')));
+        if let Some((unit, after)) = padding(rest) {
+            short += &unit.repeat(3);
+            short.extend((!after.starts_with('…')).then_some('…'));
+            rest = after;
         } else {
-            short += run;
+            short.push(first);
+            rest = &rest[first.len_utf8()..];
         }
-        rest = after;
     }
     short
 }
@@ -58,6 +68,7 @@ mod tests {
         let call = "rename /var/lib/nats/jetstream/$G/streams/log/meta.sum.tmp to /var/lib/meta.sum";
         assert_eq!(with_short_paths(call), "rename …/$G/streams/log/meta.sum.tmp to /var/lib/meta.sum");
         assert_eq!(without_padding("c0#1-------------------- 100000000000000000"), "c0#1---… 100000000000000000");
+        assert_eq!(without_padding(&format!("djFu{}eA==", "eHh4".repeat(20))), "djFueHh4eHh4eHh4…eA==");
         assert_eq!(without_timestamp("101:M 01 Jan 2026 00:00:01.392 # Bad file"), "# Bad file");
         assert_eq!(without_timestamp("2026-01-01T00:00:02Z  7 orders are lost"), "7 orders are lost");
         for line in ["ERROR 00:00:01 lost", "7 jobs were due at 10:00:00 today", "10.0.0.1:80: refused"] {

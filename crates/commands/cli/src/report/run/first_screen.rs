@@ -183,6 +183,11 @@ fn has_own_words(label: Label) -> bool {
     )
 }
 
+/// Whether a row has the verdict of a checker, or the operations of a store that are impossible together.
+fn says_what_is_wrong(label: Label) -> bool {
+    matches!(label, Label::Why | Label::Write | Label::Read | Label::Wrong | Label::Faults)
+}
+
 /// Divides the messages and the effects into those that fit into `height` lines, and the rest.
 fn divide(answer: &Answer, height: usize, format: TextFormat) -> [TextReport; 3] {
     let rows: Vec<&(String, String)> = answer.messages.iter().chain(&answer.effects).collect();
@@ -197,7 +202,7 @@ fn divide(answer: &Answer, height: usize, format: TextFormat) -> [TextReport; 3]
             let known = Label::of(rows[place]);
             let is_own = known.is_some_and(has_own_words);
             // The first effect is the one that explains most, such as a lost write.
-            if (is_own || known == Some(Label::Why) || place == answer.messages.len()) != is_essential {
+            if (is_own || known.is_some_and(says_what_is_wrong) || place == answer.messages.len()) != is_essential {
                 continue;
             }
             let text = if is_own { text.clone() } else { without_middle(&without_padding(text), LONGEST_VALUE) };

@@ -7,6 +7,7 @@ use crate::report::terminal::{TextFormat, TextReport, TextStyle, count, plural, 
 use seedstorm_campaign::revision::revision;
 use seedstorm_kernel::scenario::{Reproducer, Scenario};
 use seedstorm_kernel::sim::{Failure, FailureKind, Outcome};
+use seedstorm_model::conflict::Conflict;
 use seedstorm_model::failure::FailureCause;
 
 /// The differences between a replay and its reproducer.
@@ -52,6 +53,10 @@ impl ReplayDiff {
             (Some(was), Some(is)) if is_same_run => was.is_same(is),
             (Some(was), Some(is)) if !matches!(is.identity().cause, FailureCause::Other { .. }) => {
                 was.is_same(is) && was.recurs_as(is)
+            }
+            // Versions up to 0.7 described the operations of a store in other words, and stored no conflict.
+            (Some(was), Some(is)) if Conflict::of(&was.evidence).is_none() && Conflict::of(&is.evidence).is_some() => {
+                was.is_same(is) && was.identity() == is.identity()
             }
             (Some(was), Some(is)) => was.in_current_words() == is.in_current_words(),
             _ => was == is,

@@ -4,8 +4,8 @@ use seedstorm_campaign::campaign::RunWarning;
 use seedstorm_model::failure::{FAILED_TEST, FailureCause};
 use serde::Serialize;
 
-use super::explanation;
 use super::first_screen::{self, LONGEST_VALUE};
+use super::{conflict, explanation};
 use crate::report::ledger::longest_fault;
 use crate::report::terminal::{TextFormat, TextReport, TextStyle, plural, without_colours, without_middle};
 use crate::report::{phrases, unchecked};
@@ -16,6 +16,7 @@ use seedstorm_campaign::campaign::holds_unless_seen;
 use seedstorm_campaign::runner::{KERNEL_PROPERTIES, Runner, tight_timeout};
 use seedstorm_kernel::scenario::{Expect, Scenario};
 use seedstorm_kernel::sim::{DIAGNOSIS, ENDLESS, Failure, FailureKind, Liveness, Outcome, PANIC};
+use seedstorm_model::conflict::Conflict;
 use seedstorm_model::explain::Explanation;
 use seedstorm_model::property::{Evidence, PropertyInfo, Violation};
 
@@ -330,9 +331,13 @@ fn passing_headline(absences: &[String], outcome: &Outcome) -> (TextStyle, Strin
 const MAX_LISTED_NODES: usize = 24;
 
 /// Evidence as reports show it: the values that seedstorm has written itself have the names of nodes, and plain labels.
-/// The output of programs has no colour codes.
+/// The output of programs has no colour codes, and a wrong result of a store is shown as its write and its read.
 pub(in crate::report) fn with_names(evidence: &Evidence, names: &NodeNames) -> Evidence {
-    let mut evidence = Evidence { values: evidence.details().cloned().collect(), ..evidence.clone() };
+    let values = match Conflict::of(evidence) {
+        Some(found) => conflict::rows(&found, evidence, &[]),
+        None => evidence.details().cloned().collect(),
+    };
+    let mut evidence = Evidence { values, ..evidence.clone() };
     evidence.values.iter_mut().for_each(|(_, text)| *text = without_colours(text));
     let [_, since_faults, _] = DIAGNOSIS;
     for (name, text) in evidence.values.iter_mut().filter(|(name, _)| DIAGNOSIS.contains(&name.as_str())) {

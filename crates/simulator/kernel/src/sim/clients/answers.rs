@@ -35,11 +35,6 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         self.counters.delivered += 1;
         let ends = [client, Endpoint::Node(from)];
         self.trace_message(RecordKind::Reply, ends, |_| Some(order), || format!("{id} {reply:?}"));
-        if capture::is_on()
-            && let Some(found) = W::found(&reply)
-        {
-            capture::report_at(self.now, from, NodeEvent::Found { operation: id.to_string(), found });
-        }
         let it = &mut self.clients.list[id.client.index()];
         match std::mem::replace(&mut it.stage, Stage::Idle) {
             Stage::Waiting(attempt) if attempt.id == id => match self.clients.workload.on_reply(id, &attempt.op, reply)
@@ -55,12 +50,23 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         }
     }
 
+    /// Reports an operation on a store to the capture of the run, if there is one.
+    #[inline]
+    pub(super) fn capture_access(&self, attempt: &Attempt<P>, reply: Option<&P::Reply>) {
+        if capture::is_on()
+            && let Some(access) = W::access(&attempt.op, reply)
+        {
+            capture::report_at(self.now, attempt.to, NodeEvent::Access { operation: attempt.id.to_string(), access });
+        }
+    }
+
     fn handle_answer(&mut self, mut attempt: Attempt<P>, from: NodeId, reply: P::Reply, echo: bool, backing_off: bool) {
         let client = attempt.id.client;
         let outcome = W::outcome(&attempt.op, &reply);
         if outcome == Outcome::Ok {
             self.clients.list[client.index()].likely_leader = Some(from);
             self.clients.record_answer(&attempt, self.now);
+            self.capture_access(&attempt, Some(&reply));
             return self.end_operation(attempt, Answer::Ok, Some(reply));
         }
         if backing_off || from != attempt.to && !self.clients.are_nodes {

@@ -152,15 +152,29 @@ fn calls_by_part<S: Model, O: ServiceRequest<ModelOp<S>>>(
     calls_by_part
 }
 
-/// Evidence for a violation: the operation that fits no order, and the values that it could have found instead.
-fn evidence<S: Model, O, R>(
+/// An operation that fits no order.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct Rejected<S: Model> {
+    /// Its position in the history.
+    pub place: usize,
+    /// When it returned.
+    pub at: Time,
+    /// Some of the states that it could have found.
+    pub possible: Vec<S::State>,
+    /// The evidence of the violation.
+    pub evidence: Evidence,
+}
+
+fn rejected<S: Model, O, R>(
     part: &S::Part,
     part_calls: &PartCalls<'_, S>,
     counterexample: &Counterexample,
     history: &History<O, R>,
-) -> (Time, Evidence) {
+) -> Rejected<S> {
     let (op, answer) = part_calls.calls[counterexample.call].op;
-    let operation = &history.operations[part_calls.places[counterexample.call]];
+    let place = part_calls.places[counterexample.call];
+    let operation = &history.operations[place];
     let mut possible: Vec<S::State> = Vec::new();
     for order in &counterexample.orders {
         let model = PartModel::<S>(None);
@@ -176,8 +190,36 @@ fn evidence<S: Model, O, R>(
         .value("operation", operation.id)
         .value("asked", op)
         .value("answered", answer)
-        .value("possible values", possible);
-    (operation.returned.map_or(Time::MAX, |(at, _)| at), evidence)
+        .value("possible values", &possible);
+    Rejected { place, at: operation.returned.map_or(Time::MAX, |(at, _)| at), possible, evidence }
+}
+
+impl<S: Model> Linearizable<S> {
+    /// Checks a history.
+    ///
+    /// # Errors
+    /// It is not linearizable. Of the operations that fit no order, the error has the one that returned first.
+    #[doc(hidden)]
+    pub fn check<O: ServiceRequest<ModelOp<S>>>(
+        history: &History<O, Reply<ModelAnswer<S>>>,
+    ) -> Result<Evaluation, Rejected<S>> {
+        let mut evaluation = Evaluation::Skip;
+        let mut broken: Option<Rejected<S>> = None;
+        for (part, mut part_calls) in calls_by_part::<S, _>(history) {
+            match part_calls.judge() {
+                linearizability::Verdict::Linearizable if matches!(evaluation, Evaluation::Skip) => {
+                    evaluation = Evaluation::Held;
+                }
+                linearizability::Verdict::Linearizable => {}
+                linearizability::Verdict::Unknown => evaluation = Evaluation::Unknown,
+                linearizability::Verdict::Illegal(counterexample) => {
+                    let found = rejected(&part, &part_calls, &counterexample, history);
+                    broken = broken.into_iter().chain([found]).min_by_key(|it| it.at);
+                }
+            }
+        }
+        broken.map_or(Ok(evaluation), Err)
+    }
 }
 
 impl<S, P> Property<P> for Linearizable<S>
@@ -199,24 +241,9 @@ where
     }
 
     fn on_history(&mut self, now: Time, history: &History<P::Op, P::Reply>) -> (Time, Evaluation) {
-        let mut evaluation = Evaluation::Skip;
-        let mut broken: Option<(Time, Evidence)> = None;
-        for (part, mut part_calls) in calls_by_part::<S, _>(history) {
-            match part_calls.judge() {
-                linearizability::Verdict::Linearizable if matches!(evaluation, Evaluation::Skip) => {
-                    evaluation = Evaluation::Held;
-                }
-                linearizability::Verdict::Linearizable => {}
-                linearizability::Verdict::Unknown => evaluation = Evaluation::Unknown,
-                linearizability::Verdict::Illegal(counterexample) => {
-                    let found = evidence(&part, &part_calls, &counterexample, history);
-                    broken = broken.into_iter().chain([found]).min_by_key(|&(at, _)| at);
-                }
-            }
-        }
-        match broken {
-            Some((at, evidence)) => (at, evidence.into()),
-            None => (now, evaluation),
+        match Self::check(history) {
+            Ok(evaluation) => (now, evaluation),
+            Err(Rejected { at, evidence, .. }) => (at, evidence.into()),
         }
     }
 }
