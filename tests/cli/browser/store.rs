@@ -18,12 +18,12 @@ fn it_opens_at_the_write_and_the_read_and_a_click_selects_the_fault_between_them
     let read = browser.text_of("detail");
     assert!(read.contains("client → c: GET"), "{read}");
 
-    // The lanes are those of a, b, c and the client, and only that of c has a band.
+    // The lanes are those of the client, a, b and c, and only that of c has a band.
     let size = browser.script(
         "const it = document.getElementById('diagram'); it.scrollIntoView(); return [it.clientWidth, it.clientHeight]",
     );
     let [width, height]: [f64; 2] = serde_json::from_value(size).unwrap();
-    for (lane, is_struck) in [(1.5, false), (2.5, true)] {
+    for (lane, is_struck) in [(2.5, false), (3.5, true)] {
         browser.click("diagram", [width * 0.7, 38.0 + (height - 38.0) / 4.0 * lane]);
         let detail = browser.text_of("detail");
         assert_eq!(detail.contains("cut: partition"), is_struck, "{detail}");

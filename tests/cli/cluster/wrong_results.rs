@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{HTTP, ONE_SEED, assert_says, cluster, run, with_store};
+use super::{HTTP, ONE_SEED, PORTS, assert_says, cluster, run, with_store};
 use crate::lab::{ProgramOutput, Sandbox, without_numbers};
 
 /// Three nodes with these flags, whose client follows a script under one fault. The node `a` is the leader.
@@ -16,7 +16,7 @@ fn scripted(flags: &str, script: &[(&str, &str, u32)], fault: &Value) -> Option<
             "containers": true, "network_mode": "host", "project": ".", "servers": ["a", "b", "c"], "client": "redis",
         },
         "params_of": { "a": node(7000), "b": node(7001), "c": node(7002) },
-        "workload": { "ops": 0, "script": script },
+        "workload": { "clients": 1, "ops": 0, "script": script },
         "faults": { "timeline": [fault] },
     });
     lab.write("s.json", &scenario.to_string());
@@ -26,10 +26,10 @@ fn scripted(flags: &str, script: &[(&str, &str, u32)], fault: &Value) -> Option<
 /// A scenario `s.json` in which the node `c` returns an old value while it is cut off. It does that without faults too.
 pub(crate) fn stale_read() -> Option<Sandbox> {
     let put = format!("put k1 new{}", "x".repeat(200));
-    let script = [("1100ms", "put k1 old", 0), ("1200ms", "get k1", 2), ("1300ms", &put, 0), ("1500ms", "get k1", 2)];
-    let cut = json!([{ "from": [0, 1], "to": [2] }, { "from": [2], "to": [0, 1] }]);
+    let script = [("1100ms", "put k1 old", 1), ("1200ms", "get k1", 3), ("1300ms", &put, 1), ("1500ms", "get k1", 3)];
+    let cut = json!([{ "from": [1, 2], "to": [3] }, { "from": [3], "to": [1, 2] }]);
     let partition = json!({ "partition": { "links": { "cut": cut } } });
-    scripted("stale", &script, &json!({ "id": "cut", "at": "1400ms", "lasts": "300ms", "who": 2, "kind": partition }))
+    scripted("stale", &script, &json!({ "id": "cut", "at": "1400ms", "lasts": "300ms", "who": 3, "kind": partition }))
 }
 
 /// Checks that a failure has these texts in this order, where `#` stands for a number, and no `Debug` text.
@@ -82,6 +82,9 @@ fn a_lost_write_is_shown_with_the_power_failure_before_its_read() {
 fn a_value_that_nobody_wrote_is_called_that() {
     let Some(lab) = with_store("") else { return };
     let get = "./store ask {port} GET {key} | sed s/n000/n700/";
-    let said = cluster(&lab, ONE_SEED, &["--put", "./store ask {port} SET {key} {value}", "--get", get]);
+    let options =
+        "--recheck-every 0 --set workload.clients=2 --set workload.ops=16 --set workload.keys=1 --set run_for=1s";
+    let requests = ["--put", "./store ask {port} SET {key} {value}", "--get", get];
+    let said = run(&lab, &format!("cluster {PORTS} {ONE_SEED} {options}"), &requests);
     assert_tells(&said, &["read node# at #s: get k# =>", "wrong nobody wrote the value that the read found in k#"]);
 }
