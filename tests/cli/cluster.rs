@@ -5,6 +5,7 @@
 mod bad_input;
 mod files;
 mod verdicts;
+pub(crate) mod wrong_results;
 
 use serde_json::json;
 
