@@ -4,6 +4,7 @@
 
 mod bad_input;
 mod files;
+mod machines;
 
 use serde_json::json;
 

@@ -221,10 +221,10 @@ fn a_program_without_an_end_meets_a_limit_of_its_machine() {
     let limits = json!({ "limits": { "open_files": 100, "processes": 50, "memory_mib": 200 } });
     for (script, what) in [
         ("f() { f | f & }; f; sleep 9", "50 processes and threads"),
-        (ALLOCATES, "200 MiB of memory while tail ran; look for a leak, or raise params.limits.memory_mib"),
+        (ALLOCATES, "200 MiB of memory; look for a leak, or raise params.limits.memory_mib"),
     ] {
         let said = run_limited("-v 4000000", script, limits.clone());
-        let hint = format!("server0 has reached its limit of {what}");
+        let hint = format!("on server has reached the limit of {what}");
         assert!(said.code == 2 && said.err.contains(&hint), "{script}: {}{}", said.out, said.err);
     }
     for script in [OPENS, "bash -c 'while exec {fd}<&0; do :; done'; sleep 9"] {

@@ -329,6 +329,10 @@ pub struct Settings {
     /// Setting this to `true` also turns off placeholders such as `{index}`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub containers: bool,
+    /// Runs `command` as a line of a Procfile: its process ids differ from those of other nodes and of earlier starts,
+    /// the project's files keep their modes, and it may fork into the background. `seedstorm cluster` sets this field.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub procfile: bool,
     /// Makes the machine behave more like a Docker container. For example, its names resolve only while its
     /// program runs, and mounted files keep their modes. seedstorm sets this field for each service of a Compose file.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -518,6 +522,7 @@ impl Default for Settings {
             from_host: None,
             start_order: None,
             containers: false,
+            procfile: false,
             docker: None,
             late_handshakes: false,
             working_dir: None,

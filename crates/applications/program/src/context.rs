@@ -11,6 +11,7 @@ pub(crate) mod full_disks;
 pub(crate) mod loopback;
 pub(crate) mod loops;
 pub(crate) mod obstacles;
+pub(crate) mod remarks;
 pub(crate) mod restarts;
 pub(crate) mod slowdowns;
 pub(crate) mod unsupported;
@@ -30,6 +31,7 @@ use crate::context::full_disks::FullDisk;
 use crate::context::loopback::LoopbackTraffic;
 use crate::context::loops::Loops;
 use crate::context::obstacles::Obstacles;
+use crate::context::remarks::Remarks;
 use crate::context::restarts::{Schedule, Starts};
 
 scoped_tls::scoped_thread_local!(static CURRENT: RefCell<RunContext>);
@@ -66,6 +68,7 @@ pub(crate) struct RunContext {
     pub(crate) delays: Delays,
     pub(crate) loopback: LoopbackTraffic,
     pub(crate) obstacles: Obstacles,
+    pub(crate) remarks: Remarks,
     /// The installed files that programs have used.
     pub(crate) used_files: BTreeSet<UsedFile>,
     pub(crate) unsupported: Unsupported,

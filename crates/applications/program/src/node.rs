@@ -113,6 +113,12 @@ fn invalid(why: ParamError) -> ! {
     give_up(ScenarioError::new("params", why.message))
 }
 
+/// Keeps the process ids of a node apart from those of other nodes and of its earlier starts, as on one host. Programs
+/// make seeds and timeouts of them, so the distances are prime numbers.
+fn id_offset(node: NodeId, disk: &Files) -> u32 {
+    1_000 + node.0 % 400 * 10_007 + (disk.kills + disk.power_failures) % 19 * 503
+}
+
 impl Role {
     fn server(disk: &Files, volumes: &mut Volumes, io: &mut Io<'_, Node>) -> Self {
         let (Config { settings, layout, .. }, cluster, node) = (io.config(), io.config().cluster(), io.me());
@@ -130,7 +136,10 @@ impl Role {
             let commands = [&mut program.command].into_iter().chain(&mut program.healthcheck).chain(&mut program.tests);
             commands.for_each(|command| command.env.push(format!("HOSTNAME={}", cluster.hosts.name_of(node))));
         }
+        program.is_of_store = settings.store_requests().is_some();
+        program.may_refuse = program.is_of_store && disk.is_damaged;
         let container = &mut program.command.container;
+        container.id_offset = if settings.procfile { id_offset(node, disk) } else { 0 };
         container.first_image = cluster.first_images[node.index()]
             .clone()
             .filter(|first| container.image.as_ref().is_some_and(|image| image != first));
@@ -382,6 +391,7 @@ impl Process for Node {
 
     fn leave_behind(&mut self, now: MonotonicTime, disk: &mut Files) {
         if let Role::Server(server) = &mut self.role {
+            disk.kills += 1;
             disk.held_ports = server.running().sockets().held_after_kill(now.0);
             server.running().abandon_mutexes(disk);
         }

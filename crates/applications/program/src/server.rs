@@ -4,6 +4,7 @@ mod boot;
 mod computer;
 mod loops;
 mod orders;
+mod remarks;
 mod startup_checks;
 pub(crate) mod talker;
 mod turn;
@@ -208,6 +209,7 @@ impl Server {
                 world.log.close_lines((Time(now), world.sockets.me()));
             }
         }
+        let remarks = self.take_remarks(now);
         self.check_port(now);
         self.report_ports();
         self.report_openings();
@@ -224,6 +226,20 @@ impl Server {
         if self.report_exit() {
             wakes_at = None;
         }
+        self.record_work();
+        let used_files = self.take_used_files();
+        let (may_loop, too_long) = (self.may_loop(), self.too_long_computation());
+        let jitter = self.take_jitter_report();
+        let NodeWorld { changes, unsupported, full_disk, .. } = &mut self.machine.world;
+        let (changes, unsupported, full_disk) =
+            (std::mem::take(changes), std::mem::take(unsupported), full_disk.take());
+        let effects =
+            TurnEffects { noticed, changes, unsupported, used_files, full_disk, remarks, may_loop, too_long, jitter };
+        (effects, wakes_at)
+    }
+
+    /// Tells the run how much its programs have worked at a stretch, and which anchors they have passed.
+    fn record_work(&mut self) {
         RunContext::with(|context| {
             context.loops.add_work(self.machine.most_work());
             let passages = self.take_passages();
@@ -231,13 +247,6 @@ impl Server {
                 route.add(passages);
             }
         });
-        let used_files = self.machine.take_used_files();
-        let (may_loop, too_long) = (self.may_loop(), self.too_long_computation());
-        let jitter = self.take_jitter_report();
-        let NodeWorld { changes, unsupported, full_disk, .. } = &mut self.machine.world;
-        let (changes, unsupported, full_disk) =
-            (std::mem::take(changes), std::mem::take(unsupported), full_disk.take());
-        (TurnEffects { noticed, changes, unsupported, used_files, full_disk, may_loop, too_long, jitter }, wakes_at)
     }
 
     fn can_run(&self) -> bool {

@@ -71,6 +71,10 @@ pub struct Files {
     pub held_ports: HeldPorts,
     /// How often the machine has lost its power. Its boot id changes then.
     pub power_failures: u32,
+    /// How often its programs were killed while the machine stayed up.
+    pub kills: u32,
+    /// Whether the fault `damage` has changed a file.
+    pub is_damaged: bool,
 }
 
 /// The folder whose files are only in memory, whatever is synced.
@@ -217,6 +221,8 @@ impl Durable for Files {
             durable,
             clock: self.clock,
             power_failures: self.power_failures + 1,
+            kills: self.kills,
+            is_damaged: self.is_damaged,
             ..Self::default()
         };
     }
@@ -234,7 +240,7 @@ impl Durable for Files {
     }
 
     fn damage(&mut self, damage: Damage, rng: &mut dyn RandomSource) -> bool {
-        damage::strike(&mut self.durable, damage, rng);
+        self.is_damaged |= damage::strike(&mut self.durable, damage, rng);
         self.seen = self.durable.clone();
         true
     }

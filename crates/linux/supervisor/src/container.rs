@@ -81,6 +81,11 @@ pub struct Container {
     /// Whether it has the details of a Docker container: `/.dockerenv`, `localhost` as `::1`, no other address of
     /// version 6, the modes of mounted files, and a process 1 that only gets the signals which it handles.
     pub is_docker: bool,
+    /// Whether the program runs as it does in the user's terminal. The project's files keep their modes, and if the
+    /// program exits with 0, the processes that it has left in the background take its place.
+    pub is_procfile_line: bool,
+    /// What is added to the ids of its processes and threads.
+    pub id_offset: u32,
 }
 
 impl Container {

@@ -144,7 +144,7 @@ impl<W: World> Machine<W> {
             clock: Clock::new(Rc::clone(&pages)),
             scheduler: Scheduler::new(),
             busy: Busy::default(),
-            processes: Processes::new(),
+            processes: Processes::new(command.container.id_offset),
             threads: Vec::new(),
             objects: Objects::new(),
             files: FileState::default(),
@@ -207,10 +207,13 @@ impl<W: World> Machine<W> {
         }
     }
 
-    /// How the first program has ended, if it has.
+    /// How the first program has ended, if it has. One that has forked into the background ends with its last process.
     #[must_use]
     pub fn ended(&self) -> Option<Exit> {
-        self.processes.first()?.how_ended()
+        if !self.may_be_in_background() {
+            return self.processes.first()?.how_ended();
+        }
+        self.background_processes().next().is_none().then(|| self.processes[self.processes.last_ended].how_ended())?
     }
 
     /// Lets all threads run until they wait. Returns when the machine has to run again, unless something reaches it

@@ -95,6 +95,8 @@ pub enum UsedFile {
     Mode(String, u32),
     /// A mounted file or directory that the user cannot read.
     Unreadable(PathBuf),
+    /// A mounted file whose copy a program has opened for writing, or has replaced.
+    Written(PathBuf),
 }
 
 #[derive(Clone, Default)]
@@ -119,6 +121,8 @@ pub(crate) struct Root {
     /// The files that were added to those since this was last emptied.
     ordered: Vec<OrderedFile>,
     notable: Notable,
+    /// The mounted files that programs have written to since this was last emptied.
+    written: Vec<PathBuf>,
 }
 
 fn errno(error: io::Error) -> Errno {
@@ -179,7 +183,7 @@ impl Root {
 
     /// Empties [`used`](Self::used). Files of mounts get the paths under which a reproducer finds them.
     pub(crate) fn take_used(&mut self) -> Vec<UsedFile> {
-        let ordered = std::mem::take(&mut self.ordered);
+        let (ordered, written) = (std::mem::take(&mut self.ordered), std::mem::take(&mut self.written));
         let used = std::mem::take(&mut self.used);
         // The real kernel has opened some of them by itself.
         used.iter().filter(|_| inputs::is_recording()).for_each(|path| _ = self.on_host(path));
@@ -194,7 +198,13 @@ impl Root {
             .map(UsedFile::Content)
             .chain(ordered.into_iter().map(UsedFile::Time))
             .chain(self.notable.take_seen())
+            .chain(written.into_iter().map(UsedFile::Written))
             .collect()
+    }
+
+    /// A program is about to change or to replace the file that the host has at this path.
+    pub(crate) fn note_write(&mut self, path: &str) {
+        self.written.extend(self.container.mount_at(path).map(|_| self.container.on_host(path)));
     }
 
     /// Whether a mount is somewhere below this path.

@@ -14,7 +14,9 @@ use crate::settings::When;
 use crate::spec::{Application, Role, Service};
 
 /// How long the servers may take to listen on the ports of the clients, once all have started.
-const LISTENS_WITHIN: Span = Span::secs(20);
+const LISTENS_WITHIN: Span = Span::secs(60);
+/// How long the setup of a Procfile waits for them. Its lines cannot have health checks that it could wait for.
+const LINES_LISTEN_SOON: Span = Span::secs(20);
 /// How long the setup waits after that. A command that joins a node needs a leader.
 const ELECTION: Span = Span::secs(3);
 /// How much longer than in the trial run the boot may take under another seed without delaying the faults.
@@ -69,7 +71,8 @@ impl WarmUp {
             return true;
         }
         let since = *self.waits_since.get_or_insert(agenda.now);
-        if self.closed(ports).next().is_some() && !agenda.has_come(since + LISTENS_SOON) {
+        let patience = |server: &Service| if server.settings.procfile { LINES_LISTEN_SOON } else { LISTENS_SOON };
+        if self.closed(ports).next().is_some_and(|server| !agenda.has_come(since + patience(server))) {
             return false;
         }
         let may_begin = agenda.has_come(*self.listens_since.get_or_insert(agenda.now) + ELECTION);

@@ -35,9 +35,9 @@ pub enum CpuLevel {
 pub struct MachineLimits {
     /// The maximum number of open files, sockets and pipes, at least 16. Opening more fails with `ENFILE`.
     pub open_files: u32,
-    /// The maximum number of processes and threads. Starting more ends the run with an error.
+    /// The maximum number of processes and threads. Starting more counts as a leak.
     pub processes: u32,
-    /// The maximum memory that programs may write to, in MiB and at least 16. Using more ends the run with an error.
+    /// The maximum memory that programs may write to, in MiB and at least 16. Using more counts as a leak.
     /// Programs also see this value as the machine's total memory.
     pub memory_mib: u32,
     /// The size of the disk that `df` shows, in MiB and at least 1. Writing more fails with `ENOSPC`.

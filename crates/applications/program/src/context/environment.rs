@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs::File;
 use std::io::Read;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use seedstorm_base::rng::Digest;
@@ -121,24 +121,35 @@ pub(crate) fn of_run(run: Digest) -> Environment {
                 environment.time_order.insert(file.name.clone(), position);
             }
             UsedFile::Mode(name, mode) => _ = environment.modes.insert(name.clone(), format!("{mode:o}")),
-            UsedFile::Content(_) | UsedFile::Unreadable(_) => {}
+            UsedFile::Content(_) | UsedFile::Unreadable(_) | UsedFile::Written(_) => {}
         }
     }
     environment
 }
 
-/// The note that names the mounted files which the user cannot read, if a run has met any.
-pub(crate) fn note_on_unreadable(files: &Paths) -> Option<String> {
+/// The first few of these files of the host, relative to the working directory. Returns `None` if there are none.
+fn listed<'a>(files: impl Iterator<Item = &'a PathBuf>) -> Option<String> {
     const SHOWN: usize = 3;
     let here = std::env::current_dir().unwrap_or_default();
-    let name = |file: &UsedFile| match file {
-        UsedFile::Unreadable(path) => Some(path.strip_prefix(&here).unwrap_or(path).display().to_string()),
-        _ => None,
-    };
-    let names: Vec<String> = files.iter().filter_map(name).take(SHOWN).collect();
+    let name = |path: &PathBuf| path.strip_prefix(&here).unwrap_or(path).display().to_string();
+    Some(files.take(SHOWN).map(name).collect::<Vec<_>>().join(", ")).filter(|list| !list.is_empty())
+}
+
+/// The note that names the mounted files which the user cannot read, if a run has met any.
+pub(crate) fn note_on_unreadable(files: &Paths) -> Option<String> {
+    let list =
+        listed(files.iter().filter_map(|it| if let UsedFile::Unreadable(path) = it { Some(path) } else { None }))?;
     let remedy = "change the permissions, or mount a named volume there";
-    let list = names.join(", ");
-    (!names.is_empty()).then(|| format!("you may not read {list}, so programs do not see what is in it; {remedy}"))
+    Some(format!("you may not read {list}, so programs do not see what is in it; {remedy}"))
+}
+
+/// The note that the nodes of a store have written to files that existed before the run, if they have.
+pub(crate) fn note_on_written(files: &Paths) -> Option<String> {
+    let list = listed(files.iter().filter_map(|it| if let UsedFile::Written(path) = it { Some(path) } else { None }))?;
+    Some(format!(
+        "the nodes began with existing data: they wrote to their copies of files such as {list}; if an earlier start \
+         has left these behind, remove them, so that the first start is tested too"
+    ))
 }
 
 /// Imposes recorded modes, and a recorded order of modification times.

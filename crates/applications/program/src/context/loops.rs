@@ -1,7 +1,8 @@
 //! What a run knows about endless loops, and the confirmation of those that only real time has shown.
 //!
 //! Real time decides when a thread that only computes is stopped, so the last events of such a run vary. The run
-//! therefore gets its digest and the time of its violation from the start of the computation.
+//! therefore gets its digest and the time of its violation from the start of the computation. Real time also decides
+//! when memory is measured, so a run with a leak gets its digest from the start of the leaking process.
 
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
@@ -54,6 +55,8 @@ pub(crate) struct Computation {
     pub(crate) at: Time,
     /// The hash of all that its machine had done until then.
     pub(crate) fingerprint: u64,
+    /// Whether it has exceeded the limit of memory instead.
+    pub(crate) is_leak: bool,
 }
 
 impl Computation {
@@ -73,8 +76,12 @@ impl Computation {
         *digest = Digest::default();
         digest.record([self.node.0.into(), self.at.0, self.fingerprint, 0]);
         if let Some(violation) = violation.filter(|violation| violation.property == PROGRESS) {
-            violation.at = self.at;
-            let how = "by a second run, because only real processor time shows this loop";
+            let how = if self.is_leak {
+                "by a second run, because memory is measured at intervals of real time"
+            } else {
+                violation.at = self.at;
+                "by a second run, because only real processor time shows this loop"
+            };
             violation.evidence.values.push(("confirmed".to_owned(), how.to_owned()));
         }
     }
@@ -87,7 +94,7 @@ mod tests {
     use super::*;
 
     fn computation(fingerprint: u64) -> Computation {
-        Computation { node: NodeId(1), at: Time(5), fingerprint }
+        Computation { node: NodeId(1), at: Time(5), fingerprint, is_leak: false }
     }
 
     #[test]

@@ -1,8 +1,9 @@
-//! Raft's invariants, as far as the facts `elected`, `term` and `entry` show them. Each group of nodes is a cluster of
-//! its own.
+//! Raft's invariants, as far as the facts `elected`, `term` and `entry` show them. The groups under `servers` are one
+//! cluster, and any other group is a cluster of its own.
 
 use std::collections::BTreeMap;
 
+use seedstorm_application::settings::Settings;
 use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_model::property::{
@@ -34,11 +35,40 @@ fn number_of(fact: &Fact, name: &str) -> Option<u64> {
     }))
 }
 
+/// How many values the facts of this name have, by the shared settings or by those of a group under `servers`.
+fn most_values(config: &Config, name: &str) -> usize {
+    let servers = config.settings.servers.iter().flat_map(|_| config.settings.server_nodes(&config.layout));
+    let own = servers.map(|node| values_of(&config.cluster().application.service(node).settings, name));
+    own.fold(values_of(&config.settings, name), usize::max)
+}
+
+/// The cluster of each node, as the index of its first group.
+#[derive(Clone)]
+struct Clusters(Vec<usize>);
+
+impl Clusters {
+    fn new(settings: &Settings, layout: &ClusterLayout) -> Self {
+        let server_groups: Vec<usize> = settings.server_nodes(layout).iter().map(|&it| layout.group_of(it)).collect();
+        let cluster = |group| if server_groups.contains(&group) { server_groups[0] } else { group };
+        Self(layout.nodes().map(|node| cluster(layout.group_of(node))).collect())
+    }
+
+    fn of(&self, node: NodeId) -> usize {
+        self.0[node.index()]
+    }
+
+    /// How many nodes the cluster of a node has at the start.
+    fn size(&self, node: NodeId, layout: &ClusterLayout) -> usize {
+        let members = layout.groups().iter().flat_map(|group| group.members.clone());
+        members.filter(|&other| self.of(NodeId(other)) == self.of(node)).count()
+    }
+}
+
 /// `elected(term)`: a node has become leader.
 #[derive(Clone)]
 pub(crate) struct ElectionSafety {
-    layout: ClusterLayout,
-    /// By group and term.
+    clusters: Clusters,
+    /// By cluster and term.
     leaders: BTreeMap<(usize, u64), NodeId>,
 }
 
@@ -48,17 +78,17 @@ impl Property<Node> for ElectionSafety {
     const NEEDS_FACT: &'static str = ELECTED;
 
     fn applies(config: &Config) -> bool {
-        values_of(&config.settings, ELECTED) >= 1
+        most_values(config, ELECTED) >= 1
     }
 
-    fn new(_: &Config, layout: &ClusterLayout) -> Self {
-        Self { layout: layout.clone(), leaders: BTreeMap::new() }
+    fn new(config: &Config, layout: &ClusterLayout) -> Self {
+        Self { clusters: Clusters::new(&config.settings, layout), leaders: BTreeMap::new() }
     }
 
     fn on_fact(&mut self, at: EventContext, fact: &NodeFact) -> Evaluation {
         let NodeFact::Reported(fact) = fact else { return Evaluation::Skip };
         let Some(term) = number_of(fact, ELECTED) else { return Evaluation::Skip };
-        let first = *self.leaders.entry((self.layout.group_of(at.node), term)).or_insert(at.node);
+        let first = *self.leaders.entry((self.clusters.of(at.node), term)).or_insert(at.node);
         if first == at.node {
             return Evaluation::Held;
         }
@@ -85,11 +115,12 @@ impl Property<Node> for MonotoneTerms {
     const NEEDS_FACT: &'static str = TERM;
 
     fn applies(config: &Config) -> bool {
-        values_of(&config.settings, TERM) >= 1
+        most_values(config, TERM) >= 1
     }
 
-    fn new(_: &Config, layout: &ClusterLayout) -> Self {
-        let has_peers = |node| layout.groups()[layout.group_of(node)].members.len() > 1;
+    fn new(config: &Config, layout: &ClusterLayout) -> Self {
+        let clusters = Clusters::new(&config.settings, layout);
+        let has_peers = |node| clusters.size(node, layout) > 1;
         Self(layout.nodes().map(|node| Terms { has_peers: has_peers(node), ..Terms::default() }).collect())
     }
 
@@ -120,8 +151,8 @@ impl Property<Node> for MonotoneTerms {
 /// `entry(index, content…)`: a node has a committed entry.
 #[derive(Clone)]
 pub(crate) struct LogMatching {
-    layout: ClusterLayout,
-    /// By group and index: who has reported it first, and its content.
+    clusters: Clusters,
+    /// By cluster and index: who has reported it first, and its content.
     entries: BTreeMap<(usize, u64), (NodeId, Vec<String>)>,
 }
 
@@ -131,17 +162,17 @@ impl Property<Node> for LogMatching {
     const NEEDS_FACT: &'static str = ENTRY;
 
     fn applies(config: &Config) -> bool {
-        values_of(&config.settings, ENTRY) >= 2
+        most_values(config, ENTRY) >= 2
     }
 
-    fn new(_: &Config, layout: &ClusterLayout) -> Self {
-        Self { layout: layout.clone(), entries: BTreeMap::new() }
+    fn new(config: &Config, layout: &ClusterLayout) -> Self {
+        Self { clusters: Clusters::new(&config.settings, layout), entries: BTreeMap::new() }
     }
 
     fn on_fact(&mut self, at: EventContext, fact: &NodeFact) -> Evaluation {
         let NodeFact::Reported(fact) = fact else { return Evaluation::Skip };
         let Some(index) = number_of(fact, ENTRY) else { return Evaluation::Skip };
-        let (place, content) = ((self.layout.group_of(at.node), index), &fact.values[1..]);
+        let (place, content) = ((self.clusters.of(at.node), index), &fact.values[1..]);
         match self.entries.get(&place) {
             None => {
                 self.entries.insert(place, (at.node, content.to_vec()));
@@ -161,8 +192,8 @@ mod tests {
     use super::*;
 
     /// Nodes 0 and 1 are one cluster, and node 2 is another.
-    fn layout() -> ClusterLayout {
-        ClusterLayout::new(&[("a", 2, 0), ("b", 1, 0)])
+    fn clusters() -> Clusters {
+        Clusters::new(&Settings::default(), &ClusterLayout::new(&[("a", 2, 0), ("b", 1, 0)]))
     }
 
     /// Whether the property is violated when a node reports a fact, such as `elected 3`.
@@ -175,7 +206,7 @@ mod tests {
 
     #[test]
     fn a_term_has_one_leader_in_each_cluster() {
-        let mut property = ElectionSafety { layout: layout(), leaders: BTreeMap::new() };
+        let mut property = ElectionSafety { clusters: clusters(), leaders: BTreeMap::new() };
         for (node, fact) in [(0, "elected 16"), (0, "elected 16"), (2, "elected 16"), (1, "elected 17"), (1, "term 16")]
         {
             assert!(!violates(&mut property, node, fact), "{node} {fact}");
@@ -185,7 +216,7 @@ mod tests {
 
     #[test]
     fn an_index_has_one_content_in_each_cluster() {
-        let mut property = LogMatching { layout: layout(), entries: BTreeMap::new() };
+        let mut property = LogMatching { clusters: clusters(), entries: BTreeMap::new() };
         for (node, fact) in [(0, "entry 1 x y"), (1, "entry 1 x y"), (2, "entry 1 z z"), (1, "entry 2 z z")] {
             assert!(!violates(&mut property, node, fact), "{node} {fact}");
         }

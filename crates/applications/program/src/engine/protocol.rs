@@ -169,7 +169,8 @@ impl Protocol for AnyProgram {
         config.settings.store_requests().is_none()
     }
 
-    /// The clients, and a majority of each other group. An application is never cut apart.
+    /// The clients, and a majority of each other group. An application is never cut apart. A store cannot be
+    /// expected to serve if half of its servers have damaged disks or are gone.
     fn core(
         config: &Config,
         _: ClusterView<'_, Node>,
@@ -181,6 +182,11 @@ impl Protocol for AnyProgram {
             group.members.is_empty() || healed * 2 > group.members.len()
         };
         let layout = &config.layout;
+        let servers = config.settings.server_nodes(layout);
+        let healed_servers = servers.iter().filter(|&&server| candidates.contains(server)).count();
+        if config.settings.store_requests().is_some() && healed_servers * 2 <= servers.len() {
+            return None;
+        }
         let clients = &layout.groups()[CLIENT_GROUP].members;
         let has_client = clients.is_empty() || candidates.iter().any(|node| clients.contains(&node.0));
         let is_orchestrated = config.cluster().application.start_up == StartUp::Orchestrated;

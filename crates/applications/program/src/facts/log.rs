@@ -1,6 +1,7 @@
 //! The log of a machine: what its programs print, and write to certain files.
 
 mod exit_message;
+mod panics;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::LazyLock;
@@ -15,6 +16,7 @@ use seedstorm_model::process::capture::NodeEvent;
 use seedstorm_search::anchors::Anchors;
 
 use self::exit_message::OwnOutput;
+use self::panics::Panics;
 use crate::context::boot_events;
 use crate::facts::fact::{Fact, NodeFact, Pattern};
 use crate::facts::reports::{self, Reports};
@@ -45,6 +47,8 @@ pub(crate) struct Log {
     pub(crate) length: u64,
     end: VecDeque<u8>,
     own: OwnOutput,
+    /// The panics that the program has logged since it started, if they are looked for.
+    pub(crate) panics: Option<Panics>,
     /// The lines that have no end yet.
     begun: BTreeMap<Source, Vec<u8>>,
     reports: Reports,
@@ -91,6 +95,9 @@ impl Log {
                 // The output of a command is read only after its turn.
                 if !matches!(source, Source::Command(_)) {
                     let masked = self.secrets.mask_bytes(&line);
+                    if let Some(panics) = &mut self.panics {
+                        panics.read(&masked);
+                    }
                     self.anchors.reach_line(&masked[..masked.len().min(ANCHORED)], at);
                 }
                 line.clear();
@@ -137,8 +144,8 @@ impl Log {
     }
 
     /// The program starts, perhaps not for the first time.
-    pub(crate) fn begin_program(&mut self) {
-        self.own = OwnOutput::default();
+    pub(crate) fn begin_program(&mut self, looks_for_panics: bool) {
+        (self.own, self.panics) = (OwnOutput::default(), looks_for_panics.then(Panics::default));
     }
 
     /// The line with which the program has just said why it ends, or an empty string.

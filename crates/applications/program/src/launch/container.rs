@@ -181,6 +181,8 @@ pub(crate) fn of(settings: &Settings, has_project: bool, image: Option<&Arc<Imag
         has_open_input: settings.stdin_open,
         is_host: settings.from_host.is_some(),
         is_docker: settings.docker.is_some(),
+        is_procfile_line: settings.procfile,
+        id_offset: 0,
     })
 }
 

@@ -52,6 +52,10 @@ pub struct Program {
     /// Which of their single tests run, for each of these commands that is filtered.
     pub(crate) selections: Vec<Option<Selection>>,
     pub(crate) judged_exits: JudgedExits,
+    /// Whether it is a node of a replicated store, about which a run makes [remarks](crate::context::remarks).
+    pub(crate) is_of_store: bool,
+    /// Whether its disk was damaged, so that an exit stops its node for good, and is no violation.
+    pub(crate) may_refuse: bool,
     /// Its identity with the first addresses of all machines, if its command or files may have later ones.
     pub(crate) first_identity: Option<u64>,
 }
@@ -92,6 +96,8 @@ impl Program {
             tests: Vec::new(),
             selections: Vec::new(),
             judged_exits: JudgedExits::None,
+            is_of_store: false,
+            may_refuse: false,
             first_identity: None,
         }
     }

@@ -125,6 +125,8 @@ impl Builder<'_> {
             tests: Vec::from_iter(settings.test.map(|_| command.clone())),
             selections: self.selections(),
             judged_exits: JudgedExits::None,
+            is_of_store: false,
+            may_refuse: false,
             first_identity: None,
             command,
         };

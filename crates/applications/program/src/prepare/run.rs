@@ -118,7 +118,8 @@ pub(crate) fn confirm(
         result.interrupted = true;
     } else {
         let why = "a computation has exceeded this limit, but not when the run was repeated; raise the limit";
-        return Err(ScenarioError::new("params.compute_limit", why));
+        let limit = if computation.is_leak { "params.limits.memory_mib" } else { "params.compute_limit" };
+        return Err(ScenarioError::new(limit, why));
     }
     Ok(())
 }
@@ -147,6 +148,8 @@ pub(crate) fn add_findings(
         outcome.most_listeners = context.loopback.most_listeners;
         outcome.obstacles = context.obstacles.sentences();
         outcome.report.notes.extend(environment::note_on_unreadable(&context.used_files));
+        outcome.report.notes.extend(environment::note_on_written(&context.used_files));
+        outcome.report.notes.extend(context.remarks.notes());
         environment::remember(outcome, &context.used_files);
     }
     full_disks::report(&context.full_disks, result);
@@ -156,6 +159,7 @@ pub(crate) fn add_findings(
         error.message.extend(environment::note_on_unreadable(&context.used_files).map(|note| format!("; {note}")));
         if context.purpose == Purpose::Trial {
             error.message += &possible_causes(&context.obstacles.sentences());
+            error.message += &possible_causes(context.remarks.obstacle().as_slice());
         }
     }
 }

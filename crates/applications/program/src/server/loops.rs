@@ -4,7 +4,7 @@ use seedstorm_application::event::Event;
 use seedstorm_base::time::Time;
 use seedstorm_debugger::backtrace;
 use seedstorm_kernel::activity;
-use seedstorm_model::failure::LoopingProgram;
+use seedstorm_model::failure::{LoopSymptom, LoopingProgram};
 
 use super::Server;
 use crate::context::RunContext;
@@ -23,7 +23,9 @@ impl Server {
             return false;
         }
         self.state.commands.poll(&mut self.machine);
-        let mut stack = backtrace(&found.process, found.thread);
+        // Where a thread is when its memory is measured says nothing about the leak.
+        let is_leak = matches!(found.symptom, LoopSymptom::LeaksMemory(_));
+        let mut stack = if is_leak { Vec::new() } else { backtrace(&found.process, found.thread) };
         stack.truncate(SHOWN_FRAMES);
         let (program, last_output) = (found.process.name().to_owned(), last_words(&self.printed()));
         let event = Event::EndlessLoop(LoopingProgram { program, symptom: found.symptom, stack, last_output });
@@ -42,10 +44,11 @@ impl Server {
         self.machine.is_suspected_of_looping() && !self.state.is_stopped
     }
 
-    /// The computation that has exceeded the `compute_limit`, if any.
+    /// The computation that has exceeded the `compute_limit` or the limit of memory, if any.
     pub(super) fn too_long_computation(&self) -> Option<Computation> {
         let found = self.machine.endless_loop().filter(|found| found.is_timed)?;
         let world = &self.machine.world;
-        Some(Computation { node: world.sockets.me(), at: Time(found.at + world.lag), fingerprint: found.fingerprint })
+        let (at, is_leak) = (Time(found.at + world.lag), matches!(found.symptom, LoopSymptom::LeaksMemory(_)));
+        Some(Computation { node: world.sockets.me(), at, fingerprint: found.fingerprint, is_leak })
     }
 }

@@ -103,6 +103,7 @@ impl Server {
     /// of a container does, reports the exit, and returns `true`.
     pub(super) fn report_exit(&mut self) -> bool {
         let is_judged = |exit: Exit| match self.state.program.judged_exits {
+            _ if self.state.program.may_refuse => false,
             JudgedExits::None => false,
             JudgedExits::Successes => exit == Exit::Code(0),
             JudgedExits::All => !exit.is_crash(false),

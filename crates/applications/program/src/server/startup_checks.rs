@@ -26,7 +26,8 @@ impl Server {
                 "the program listens on 127.0.0.1:{port}, which clients cannot reach: make it listen on {{address}} \
                  or 0.0.0.0"
             ));
-        } else if now > by && !ports.is_empty() {
+        } else if now > by && !ports.is_empty() && !self.state.program.is_of_store {
+            // The warm-up of a store's clients waits longer, and names the ports of all its nodes.
             let ports = ports.iter().map(|(port, _)| port.to_string()).collect::<Vec<_>>().join(", ");
             end_run(format!(
                 "clients connect to port {port}, but the program listens on {ports}: change \"port\" or the command"

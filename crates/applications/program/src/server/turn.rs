@@ -7,6 +7,7 @@ use seedstorm_supervisor::{JitterReport, UsedFile};
 
 use crate::context::full_disks::FullDisk;
 use crate::context::loops::Computation;
+use crate::context::remarks::Remark;
 use crate::context::restarts::Schedule;
 use crate::context::{RunContext, Unsupported};
 use crate::world::START;
@@ -47,6 +48,8 @@ pub(crate) struct TurnEffects {
     /// The installed files that they have used.
     pub(super) used_files: Vec<UsedFile>,
     pub(super) full_disk: Option<FullDisk>,
+    /// The remarks about a node of a store, each with the name of its machine.
+    pub(super) remarks: Vec<(String, Remark)>,
     /// Whether a program is in a loop that may turn out to be endless.
     pub(super) may_loop: bool,
     /// The computation that has exceeded the `compute_limit`, if any.
@@ -67,6 +70,9 @@ impl TurnEffects {
                 context.loops.suspects.remove(&io.me());
             }
             context.full_disks.extend(self.full_disk);
+            for (host, remark) in self.remarks {
+                context.remarks.add(io.true_time(), host, remark);
+            }
             context.delays.add(io.me(), self.jitter.passed, self.jitter.delays);
         });
         let delayed = self.jitter.newly_effective.into_iter().map(Condition::Delayed);

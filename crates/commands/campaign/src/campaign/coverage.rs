@@ -1,6 +1,7 @@
 //! Finds out what a campaign did not test, or tested much less than usual. Without that, a campaign without failures
 //! says little.
 
+mod served;
 mod text;
 
 use std::fmt;
@@ -162,6 +163,13 @@ pub enum CoverageGap {
         /// The number of seeds to try next.
         seeds: u64,
     },
+    /// So few of the operations that the scenario defines have succeeded that a pass would say little.
+    OwnOperations {
+        /// The number of operations that have succeeded, or that may have been refused by design.
+        succeeded: u64,
+        /// The number of all operations.
+        operations: u64,
+    },
 }
 
 /// Something that usually happens and did not, in too few runs to tell whether that means anything.
@@ -227,6 +235,7 @@ impl CoverageGap {
             if tally.findings.is_empty() {
                 missing.extend(undecided.iter().map(|name| Self::Verdict { name: name.clone() }));
                 missing.extend(failing_operations(tally).filter(|_| !is_scripted(job)));
+                missing.extend(Self::of_own_operations(&job.document, tally).filter(|_| !is_scripted(job)));
                 missing.extend(missing_assertions(tally));
                 missing.extend(lacks_tests(tally).or(lacks_connections(tally).then_some(Self::Connection)));
                 let unchecked = if lacks_workload(&job.document) { Self::Workload } else { Self::AnyCheck };
@@ -271,6 +280,7 @@ impl CoverageGap {
             Self::Operation { .. } | Self::Verdict { .. } | Self::AnyCheck | Self::Assertion { .. } => None,
             Self::AnyCall | Self::AnyAttempt | Self::Calls { .. } | Self::Bug { .. } | Self::Workload => None,
             Self::Served { .. } | Self::Unexamined { .. } | Self::AnyWrite { .. } | Self::AnyPair => None,
+            Self::OwnOperations { .. } => None,
         }
     }
 
@@ -280,7 +290,7 @@ impl CoverageGap {
             Self::Operation { .. } | Self::Verdict { .. } | Self::AnyCheck | Self::Assertion { .. } => true,
             Self::AnyCall | Self::AnyAttempt | Self::Unexamined { .. } | Self::Calls { .. } => true,
             Self::Connection | Self::Tests { .. } | Self::Workload | Self::Served { .. } => true,
-            Self::AnyWrite { .. } | Self::AnyPair => true,
+            Self::AnyWrite { .. } | Self::AnyPair | Self::OwnOperations { .. } => true,
             Self::Fault { .. } => job.document.value()["faults"]["at_least_once"] == true,
             _ => false,
         }

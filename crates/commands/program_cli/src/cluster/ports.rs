@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use seedstorm_application::spec::Application;
+use seedstorm_application::spec::{Application, Role};
 use seedstorm_cli::terminal::error::CliError;
 use seedstorm_cli::terminal::shell::{command, quote};
 use seedstorm_kernel::scenario::LINE_BREAK;
@@ -24,23 +24,65 @@ impl Cluster {
         Self { nodes: nodes.collect(), ..self.clone() }
     }
 
-    fn describe(&self, ports: &[Vec<u16>]) -> String {
-        let line = |(node, ports): (&Node, &Vec<u16>)| match ports[..] {
-            [] => format!("{LINE_BREAK}  {} listens on no port", node.name),
-            _ => format!("{LINE_BREAK}  {} listens on {}", node.name, listed(ports, ", ")),
+    /// Moves the service that has this port to the front. Those of a Compose file have no order, but the setup runs on
+    /// the first.
+    fn with_first(mut self, port: u16) -> Self {
+        let first = self.nodes.iter().position(|node| node.published.contains_key(&port));
+        let first = first.or_else(|| self.nodes.iter().position(|node| node.port == Some(port)));
+        if let Some(first) = first.filter(|_| self.launch.is_none()) {
+            self.nodes[..=first].rotate_right(1);
+        }
+        self
+    }
+
+    /// The ways in which neighbouring lines without a port can have these ports, in their order. A coordinator usually
+    /// comes first, so the last lines are tried first.
+    fn with_further_ports(&self, ports: &[u16]) -> Vec<Self> {
+        let free: Vec<usize> = (0..self.nodes.len()).filter(|&place| self.nodes[place].port.is_none()).collect();
+        let variant = |places: &[usize]| {
+            self.with_ports(|place, node| places.iter().position(|&it| it == place).map(|at| ports[at]).or(node.port))
         };
-        self.nodes.iter().zip(ports).map(line).collect()
+        free.windows(ports.len()).rev().take(MOST_TRIED).map(variant).collect()
     }
 }
 
-/// Starts the nodes without clients. Returns the variant that has started, and the ports of each node.
-fn listening(trials: &Trials<'_, '_>, cluster: &Cluster) -> Result<(Cluster, Vec<Vec<u16>>), CliError> {
+/// What a trial run without clients has shown.
+struct Survey {
+    /// The variant that has started.
+    cluster: Cluster,
+    /// The ports of each node.
+    open: Vec<Vec<u16>>,
+    /// A line for each node, which lists its ports.
+    listing: String,
+}
+
+fn survey(trials: &Trials<'_, '_>, cluster: &Cluster) -> Result<Survey, CliError> {
     let (cluster, trial) = trials.first_passing(cluster.variants())?;
     let application = Application::of(&trial.completed)?;
-    let of_node =
-        |node: &Node| application.services.iter().find(|it| it.group == node.name)?.settings.wait_for_ports.clone();
-    let ports = cluster.nodes.iter().map(|node| of_node(node).unwrap_or_default()).collect();
-    Ok((cluster, ports))
+    let (mut open, mut lines) = (Vec::new(), Vec::new());
+    for node in &cluster.nodes {
+        let service = application.services.iter().find(|it| it.group == node.name);
+        let ports = service.and_then(|it| it.settings.wait_for_ports.clone()).unwrap_or_default();
+        let has_exited = service.is_some_and(|it| it.role != Role::Server);
+        let what = match (has_exited, &ports[..], &cluster.launch) {
+            (true, _, Some(_)) => "exits with code 0, and leaves no process behind".to_owned(),
+            (true, _, None) => "exits with code 0; a server must stay in the foreground".to_owned(),
+            (false, [], Some(_)) => "listens on no port".to_owned(),
+            (false, [], None) => "listens on no port that other containers can reach".to_owned(),
+            (false, ..) => format!("listens on {}", listed(&ports, ", ")),
+        };
+        lines.push(format!("{LINE_BREAK}  {} {what}", node.name));
+        open.push(ports);
+    }
+    Ok(Survey { cluster, open, listing: lines.concat() })
+}
+
+/// The services of a Compose file with their own ports, if each of several ports is published by another service.
+/// Inside the containers, the same numbers may mean something else.
+fn by_published_ports(cluster: &Cluster, given: &[u16]) -> Option<Cluster> {
+    let assigned = cluster.with_ports(|_, node| given.iter().find_map(|port| node.published.get(port).copied()));
+    let servers = assigned.nodes.iter().filter(|node| node.port.is_some()).count();
+    (given.len() > 1 && servers == given.len()).then(|| assigned.with_first(given[0]))
 }
 
 /// The variants of a cluster with the ports of `--ports`. A node without one takes no requests, as a coordinator may.
@@ -49,31 +91,32 @@ pub(super) fn assign(trials: &Trials<'_, '_>, cluster: &Cluster) -> Result<Vec<C
     if cluster.launch.is_some() && given.len() == cluster.nodes.len() {
         return Ok(cluster.with_ports(|place, _| Some(given[place])).variants());
     }
-    let (cluster, open) = listening(trials, cluster)?;
-    let refuse = |why: String| Err(CliError::input(format!("--ports: {why}:{}", cluster.describe(&open))));
+    if let Some(assigned) = by_published_ports(cluster, given) {
+        return Ok(vec![assigned]);
+    }
+    let Survey { cluster, open, listing } = survey(trials, cluster)?;
+    let refuse = |why: &str| Err(CliError::input(format!("--ports: {why}:{listing}")));
     // Services of a Compose file often listen on the same port, and publish it under different ones.
     let own_port = |place: usize, port: &u16| {
         cluster.nodes[place].published.get(port).or(open[place].iter().find(|it| *it == port)).copied()
     };
     let own_ports = |place: usize| BTreeSet::from_iter(given.iter().filter_map(|port| own_port(place, port)));
     let places = || 0..cluster.nodes.len();
-    if let Some(port) = given.iter().find(|port| places().all(|place| own_port(place, port).is_none())) {
-        return refuse(format!("no node listens on {port}"));
-    }
     if places().any(|place| own_ports(place).len() > 1) {
         return refuse(
-            "give one port for each node, and start each node in a line of its own, so that faults can separate them"
-                .to_owned(),
+            "give one port for each node, and start each node in a line of its own, so that faults can separate them",
         );
     }
-    let mut assigned = cluster.with_ports(|place, _| own_ports(place).pop_first());
-    // The services of a Compose file have no order, but the setup runs on the first.
-    let has_first_port = |place: &usize| cluster.nodes[*place].published.contains_key(&given[0]);
-    let first = places().find(has_first_port).or(places().find(|&place| own_port(place, &given[0]).is_some()));
-    if let Some(first) = first.filter(|_| cluster.launch.is_none()) {
-        assigned.nodes[..=first].rotate_right(1);
+    let assigned = cluster.with_ports(|place, _| own_ports(place).pop_first()).with_first(given[0]);
+    let is_closed = |port: &u16| places().all(|place| own_port(place, port).is_none());
+    let closed: Vec<u16> = given.iter().copied().filter(is_closed).collect();
+    let Some(first_closed) = closed.first() else { return Ok(vec![assigned]) };
+    // The trial run does not show the ports that open only after the setup.
+    let candidates = assigned.with_further_ports(&closed);
+    if trials.args.setup.is_empty() || cluster.launch.is_none() || candidates.is_empty() {
+        return refuse(&format!("no node listens on {first_closed}"));
     }
-    Ok(vec![assigned])
+    Ok(candidates)
 }
 
 /// The command line with these ports. Requests that the user has not given are examples.
@@ -107,16 +150,13 @@ pub(super) fn advise(trials: &Trials<'_, '_>, cluster: &Cluster) -> CliError {
             command_with(args, &args.ports)
         ));
     }
-    let (cluster, open) = match listening(trials, cluster) {
+    let Survey { cluster, open, listing } = match survey(trials, cluster) {
         Ok(found) => found,
         Err(error) => return error,
     };
     if open.len() == 1 && open[0].len() > 2 {
         let advice = "if this line starts several nodes, give each its own line, so that faults can separate them";
-        return CliError::input(format!(
-            "--ports is missing; in a trial run,{}{LINE_BREAK}{advice}",
-            cluster.describe(&open)
-        ));
+        return CliError::input(format!("--ports is missing; in a trial run,{listing}{LINE_BREAK}{advice}"));
     }
     // The nodes of a store usually have their ports in the same order.
     let column = |nth: usize| open.iter().filter_map(|ports| ports.get(nth).copied()).collect::<Vec<u16>>();
@@ -137,5 +177,5 @@ pub(super) fn advise(trials: &Trials<'_, '_>, cluster: &Cluster) -> CliError {
             )
         }
     };
-    CliError::input(format!("--ports is missing; in a trial run,{}{LINE_BREAK}{advice}", cluster.describe(&open)))
+    CliError::input(format!("--ports is missing; in a trial run,{listing}{LINE_BREAK}{advice}"))
 }

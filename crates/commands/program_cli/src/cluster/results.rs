@@ -13,9 +13,6 @@ use seedstorm_kernel::scenario::{Document, Nodes};
 use seedstorm_operations::Promise;
 use serde::{Deserialize, Serialize};
 
-/// A pass is vacuous unless one in this many operations succeeds. In correct stores, two of three do.
-const SERVES_EVERY: u64 = 10;
-
 /// The section that the test of a store adds to the results of a scenario.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct StoreResults {
@@ -30,7 +27,7 @@ impl Section for StoreResults {
     /// The seeds of a store take turns among its faults, so a few cannot have all.
     fn correct_coverage(&self, tally: &Tally, coverage: &mut Coverage) {
         coverage.too_few.clear();
-        coverage.missing.extend(StoreTest::gap(tally));
+        coverage.missing.extend(CoverageGap::of_store(tally));
     }
 
     fn merge(&mut self, others: &mut Sections) -> Result<(), String> {
@@ -56,13 +53,6 @@ pub(crate) struct StoreTest {
 }
 
 impl StoreTest {
-    /// The gap of runs in which a store has hardly served.
-    pub(super) fn gap(tally: &Tally) -> Option<CoverageGap> {
-        let succeeded = tally.by_operation.values().map(|counts| counts.ok).sum::<u64>();
-        let operations = succeeded + tally.by_operation.values().map(|it| it.fail + it.info).sum::<u64>();
-        (succeeded * SERVES_EVERY < operations).then_some(CoverageGap::Served { succeeded, operations })
-    }
-
     /// The test that a scenario states, if it is one of a store.
     pub(crate) fn of(document: &Document) -> Option<Self> {
         if document.protocol() != Some(PROTOCOL) {
@@ -87,21 +77,5 @@ impl StoreTest {
             unasked,
             scenario: None,
         })
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use seedstorm_kernel::sim::OperationCounts;
-
-    use super::*;
-
-    #[test]
-    fn a_store_that_hardly_serves_has_a_gap() {
-        let gap = |ok| {
-            let counts = OperationCounts { ok, fail: 50, info: 40 };
-            StoreTest::gap(&Tally { by_operation: [("put".to_owned(), counts)].into(), ..Tally::default() })
-        };
-        assert_eq!([gap(9), gap(10)], [Some(CoverageGap::Served { succeeded: 9, operations: 99 }), None]);
     }
 }

@@ -106,6 +106,8 @@ impl Cluster {
 
     /// Adds the settings of clients and faults.
     fn add_test(&self, args: &Args, depth: usize, yaml: &mut Yaml) {
+        // A trial run that looks for the ports then gives them a minute to open, as it does without a setup.
+        yaml.optional(depth, "wait_for_setup", (!self.has_ports() && !args.setup.is_empty()).then_some(true));
         let Some(requests) = args.requests().filter(|_| self.has_ports()) else { return };
         let servers = self.nodes.iter().filter(|node| node.port.is_some());
         yaml.entry(depth, "servers", servers.map(|node| node.name.as_str()).collect::<Value>());
@@ -168,6 +170,7 @@ impl Cluster {
         yaml.entry(0, "nodes", names.map(|name| (name, 1)).collect::<Value>());
         yaml.section(0, "params");
         yaml.entry(1, "containers", true);
+        yaml.entry(1, "procfile", true);
         yaml.entry(1, "network_mode", "host");
         yaml.entry(1, "project", project_path(&project));
         yaml.optional(1, "project_file", within(&project, &self.file));

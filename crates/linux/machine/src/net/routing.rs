@@ -5,14 +5,14 @@
 //! then cross the simulated network like any others.
 
 use std::collections::BTreeMap;
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, SocketAddr};
 use std::rc::Rc;
 use std::sync::Arc;
 
 use libc::SO_REUSEPORT;
 use seedstorm_base::ids::NodeId;
 
-use super::address::Way;
+use super::address::{Family, Way};
 use super::socket::{Datagrams, Kind, Socket};
 use super::topology::{HOST, Topology, Transport};
 use super::{EPHEMERAL_PORTS, Sockets};
@@ -82,14 +82,25 @@ impl Sockets {
     }
 
     /// The address at which a client on this machine reaches a port of a server. In a shared stack that is `localhost`,
-    /// unless the server listens only at its other address.
+    /// of either version, unless the server listens only at its other address.
     #[must_use]
     pub fn server_address(&self, node: NodeId, port: u16) -> SocketAddr {
-        let localhost = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
         // Redis binds its port once for IPv4 and once for IPv6.
         let bound = || self.bound_ports.get(&node).into_iter().flatten().filter(|it| it.port == port);
-        let is_elsewhere = bound().next().is_some() && !bound().any(|it| it.ways.contains(&Way::to(localhost.ip())));
-        if self.shares_stack_with(node) && !is_elsewhere { localhost } else { self.address_of(node, port) }
+        let is_heard = |way: &Way| bound().next().is_none() || bound().any(|it| it.ways.contains(way));
+        let ways = [Way::Loopback(Family::V4), Way::Network, Way::Loopback(Family::V6)];
+        match ways.into_iter().find(is_heard).filter(|_| self.shares_stack_with(node)) {
+            Some(way @ Way::Loopback(_)) => way.address(node, port),
+            _ => self.address_of(node, port),
+        }
+    }
+
+    /// Whether the machine shares `localhost`, and listens on a port at `::1`, but not at `127.0.0.1`.
+    #[must_use]
+    pub fn listens_only_at_ipv6(&self, port: u16) -> bool {
+        let own = self.own_ports();
+        let hears = |family| own.iter().any(|it| it.port == port && it.ways.contains(&Way::Loopback(family)));
+        hears(Family::V6) && !hears(Family::V4)
     }
 
     /// The [place](super::place_after) whose address a machine shows: that of the owner of its stack.

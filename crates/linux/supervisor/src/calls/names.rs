@@ -163,6 +163,9 @@ impl<W: World> Machine<W> {
         }
         let Some(change) = self.world.files().rename(&from, &to, self.file_time())? else { return DONE };
         let below = if is_lower { self.copy_up_below(thread, &from.path)? } else { Vec::new() };
+        if matches!(replaced, Node::Lower(Entry::File { .. })) {
+            self.root.note_write(&to.path);
+        }
         self.change_disk(change);
         below.iter().chain([&from.path]).for_each(|path| self.white_out(thread, path));
         to.file.into_iter().for_each(|replaced| _ = self.forget_content(replaced));

@@ -50,6 +50,7 @@ impl<W: World> Machine<W> {
             Node::Generated | Node::Lower(Entry::File { .. }) if writes => {
                 self.check_access(thread, (&found, &node), libc::W_OK)?;
                 found.file = Some(self.copy_up(thread, (&found, &node))?);
+                self.root.note_write(&found.path);
                 return self.open_on_disk(thread, &found, flags, mode);
             }
             Node::Generated => Kind::Text { path: found.path, bytes: Vec::new(), position: 0 },

@@ -238,6 +238,9 @@ impl<W: World> Machine<W> {
             while !matches!(guest::wait(leader), Stop::Gone(_)) {}
         }
         (self.processes[process].ended, self.buffering.prepared_for) = (Some(status), None);
+        if self.processes[process].origin == 0 {
+            self.processes.last_ended = process;
+        }
         self.tell_debugger(process, None, StopReason::Ended(Exit::of_status(status)));
         self.processes[process].timers.clear();
         self.processes[process].pending = Pending::default();

@@ -3,6 +3,7 @@
 use seedstorm_machine::faults::ActiveFaults;
 use seedstorm_machine::files::Change;
 use seedstorm_machine::net::Failure;
+use seedstorm_model::failure::LoopSymptom;
 
 use super::{CallResult, NATIVE, netlink, unix, value};
 use crate::abi::{Errno, Fd, Ptr, u32_at, u32s, u64_at};
@@ -454,7 +455,7 @@ impl<W: World> Machine<W> {
 
     pub(super) fn put_into_log(&mut self, thread: usize, bytes: &[u8]) -> usize {
         if self.printed > PRINTED {
-            self.give_up(thread, &format!("has printed more than {} MiB; make it log less", PRINTED >> 20));
+            self.exceed(thread, LoopSymptom::Floods(PRINTED >> 20));
             return 0;
         }
         self.world.answer(bytes).unwrap_or_else(|| {

@@ -7,7 +7,7 @@
 //! 3. A thread has used more real processor time than the `compute_limit`, and has at most read clocks meanwhile.
 //! 4. A process has been parked for as much virtual time, in a loop that no other thread can end.
 //!
-//! Only the third case depends on real time.
+//! Only the third case depends on real time. A flood of output and a leak are reported in the same way.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -255,7 +255,7 @@ impl<W: World> Machine<W> {
         let running = matches!(symptom, LoopSymptom::Computes(_)).then_some(index);
         Some(EndlessLoop {
             symptom,
-            is_timed: running.is_some() && thread.spins_at.is_none(),
+            is_timed: running.is_some() && thread.spins_at.is_none() || matches!(symptom, LoopSymptom::LeaksMemory(_)),
             process: self.inferior(thread.process, running),
             thread: thread.id,
             at,
@@ -385,6 +385,19 @@ impl<W: World> Machine<W> {
         spinner.checks += 1;
         spinner.next_check = self.now.saturating_add(compute_limit.0.div_ceil(SPIN_INTERVALS));
         self.scheduler.schedule(spinner.next_check, Event::Tick);
+    }
+
+    /// Ends the run, because the process of a thread has used up what its machine may have.
+    pub(crate) fn exceed(&mut self, thread: usize, symptom: LoopSymptom) {
+        let position = match symptom {
+            // Real time has chosen when the memory is measured.
+            LoopSymptom::LeaksMemory(_) => Position { at: self.process(thread).started_at, fingerprint: 0 },
+            _ => self.position(),
+        };
+        if self.fatal.is_none() {
+            self.busy.found = Some((thread, symptom, position));
+            self.give_up(thread, &format!("{symptom}; {}", symptom.advice()));
+        }
     }
 
     fn end_in_loop(&mut self, thread: usize, symptom: LoopSymptom, position: Position) {

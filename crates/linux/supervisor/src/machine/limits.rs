@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use seedstorm_machine::faults::ActiveFaults;
+use seedstorm_model::failure::LoopSymptom;
 
 use super::{Machine, Process, State};
 use crate::abi::{Errno, Fd};
@@ -41,14 +42,6 @@ impl Process {
 }
 
 impl<W: World> Machine<W> {
-    /// Ends the run, because the machine has reached one of its limits.
-    fn exceed(&mut self, thread: usize, what: &str, setting: &str) {
-        let (host, name) = (self.world.settings().name, self.process(thread).name());
-        self.fatal = Some(format!(
-            "{host} has reached its limit of {what} while {name} ran; look for a leak, or raise params.limits.{setting}"
-        ));
-    }
-
     /// Ends the run if the real kernel has given this error because the host lacks something. Returns the error.
     pub(crate) fn unless_shortage(&mut self, errno: Errno) -> Errno {
         if host::is_shortage(errno) {
@@ -79,7 +72,7 @@ impl<W: World> Machine<W> {
             // Some programs open files until that fails, to find out how many they can have.
             let what = format!("more than {most} open files, the value of params.limits.open_files");
             if !self.world.tolerates(self.processes[self.threads[thread].process].name(), &what) {
-                self.exceed(thread, &format!("{most} open files"), "open_files");
+                self.exceed(thread, LoopSymptom::LeaksFiles(most));
             }
             return Err(libc::ENFILE);
         }
@@ -96,7 +89,7 @@ impl<W: World> Machine<W> {
             return Err(libc::EAGAIN);
         }
         if tasks >= most {
-            self.exceed(thread, &format!("{most} processes and threads"), "processes");
+            self.exceed(thread, LoopSymptom::LeaksProcesses(most));
             return Err(libc::EAGAIN);
         }
         Ok(())
@@ -111,15 +104,19 @@ impl<W: World> Machine<W> {
         let now = Instant::now();
         if now >= self.usage.next_memory_check {
             let most = self.world.settings().limits.memory_mib;
-            let is_exceeded = |file: &str, names: [&str; 3]| {
+            // Returns a thread of the largest process, if all together use too much.
+            let culprit = |file: &str, names: [&str; 3]| {
                 let running = self.processes.iter().filter_map(|process| process.threads.first());
-                running.flat_map(|&it| host::memory_use(self.threads[it].real, file, names)).sum::<u64>() >> 20 >= most
+                let used = |&it: &usize| (host::memory_use(self.threads[it].real, file, names).iter().sum(), it);
+                let all: Vec<(u64, usize)> = running.map(used).collect();
+                let is_exceeded = all.iter().map(|(bytes, _)| bytes).sum::<u64>() >> 20 >= most;
+                all.into_iter().max().filter(|_| is_exceeded).map(|(_, largest)| largest)
             };
             // The first sum is quick, and counts a shared page for each of its processes.
-            if is_exceeded("status", ["RssAnon:", "RssShmem:", "VmSwap:"])
-                && is_exceeded("smaps_rollup", ["Pss_Anon:", "Pss_Shmem:", "SwapPss:"])
+            if culprit("status", ["RssAnon:", "RssShmem:", "VmSwap:"]).is_some()
+                && let Some(largest) = culprit("smaps_rollup", ["Pss_Anon:", "Pss_Shmem:", "SwapPss:"])
             {
-                self.exceed(thread, &format!("{most} MiB of memory"), "memory_mib");
+                self.exceed(largest, LoopSymptom::LeaksMemory(most));
             }
             self.usage.next_memory_check = now + MEMORY_CHECKS.max(now.elapsed() * 50);
         }

@@ -24,6 +24,8 @@ pub(crate) struct Processes {
     last_ticket: u64,
     /// The thread that runs, or has run last.
     pub(crate) running_thread: usize,
+    /// The process that has ended last among the first program and its descendants.
+    pub(crate) last_ended: usize,
 }
 
 impl Deref for Processes {
@@ -41,8 +43,9 @@ impl DerefMut for Processes {
 }
 
 impl Processes {
-    pub(super) fn new() -> Self {
-        Self { all: Vec::new(), last_id: 100, last_memory: 0, last_ticket: 0, running_thread: 0 }
+    pub(super) fn new(id_offset: u32) -> Self {
+        let last_id = 100 + id_offset;
+        Self { all: Vec::new(), last_id, last_memory: 0, last_ticket: 0, running_thread: 0, last_ended: 0 }
     }
 
     pub(crate) fn new_id(&mut self) -> u32 {

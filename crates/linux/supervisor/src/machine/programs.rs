@@ -227,10 +227,28 @@ impl<W: World> Machine<W> {
         self.release(session.input[1]);
     }
 
+    /// Whether the first program has exited, and the processes that it has left behind take its place.
+    pub(super) fn may_be_in_background(&self) -> bool {
+        self.root.container.is_procfile_line && self.processes.first().is_some_and(|first| first.ended == Some(0))
+    }
+
+    /// The running descendants of the first program that have no parent.
+    pub(super) fn background_processes(&self) -> impl Iterator<Item = usize> {
+        let is_orphan = |process: &Process| process.origin == 0 && process.parent.is_none() && process.ended.is_none();
+        (1..self.processes.len()).filter(move |&index| is_orphan(&self.processes[index]))
+    }
+
     /// Sends its stop signal to the first program, as a service manager does. Returns whether it runs.
     pub fn terminate(&mut self) -> bool {
-        let runs = self.processes.first().is_some_and(|first| first.ended.is_none());
         let signal = self.root.container.stop_signal.unwrap_or(libc::SIGTERM);
+        if self.may_be_in_background() {
+            let daemons: Vec<usize> = self.background_processes().collect();
+            for &daemon in &daemons {
+                self.send_signal(0, (daemon, None), signal);
+            }
+            return !daemons.is_empty();
+        }
+        let runs = self.processes.first().is_some_and(|first| first.ended.is_none());
         if runs && (!self.root.container.lacks_init || self.takes_signal(0, signal)) {
             self.send_signal(0, (0, None), signal);
         }

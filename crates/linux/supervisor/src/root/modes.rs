@@ -1,7 +1,8 @@
 //! Decides which modes mounted files have, and records those on which a run depends.
 //!
-//! A Docker container sees the modes of the host in its bind mounts. Everywhere else, a file has one of the two modes
-//! that Git stores, so that a run does not depend on the umask of a checkout.
+//! A Docker container sees the modes of the host in its bind mounts. A line of a Procfile sees them in its copy of the
+//! project, in which the owner may also write. Everywhere else, a file has one of the two modes that Git stores, so
+//! that a run does not depend on the umask of a checkout.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -66,10 +67,12 @@ impl Root {
         let usual = if status.mode() & libc::S_IXUSR == 0 { 0o644 } else { 0o755 };
         // An installed program sees the project in place of an image, whose files have no private modes.
         let is_bind_mount = self.container.mount_at(path).is_some_and(|mount| mount.target != project::DIRECTORY);
-        let keeps_mode = self.container.is_docker && is_bind_mount && !status.is_symlink();
+        let is_copy = self.container.is_procfile_line;
+        let keeps_mode = (is_copy || self.container.is_docker && is_bind_mount) && !status.is_symlink();
         let name = keeps_mode.then(|| time_order::name_of(&self.container.all_mounts, file)).flatten();
         let mode = name.as_ref().map_or(usual, |name| match &*IMPOSED.lock().unwrap_or_else(PoisonError::into_inner) {
             Some(imposed) => imposed.get(name).map_or(usual, |mode| mode & 0o7777),
+            None if is_copy => status.mode() & 0o7777 | libc::S_IWUSR,
             None => status.mode() & 0o7777,
         });
         let mut notes = Vec::from_iter(name.filter(|_| mode != usual).map(|name| UsedFile::Mode(name, mode)));

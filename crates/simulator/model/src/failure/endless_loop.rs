@@ -1,4 +1,4 @@
-//! Creates the evidence of a program that is in an endless loop.
+//! Creates the evidence of a program that is in an endless loop, or that uses something up without end.
 
 use std::fmt;
 
@@ -20,6 +20,14 @@ pub enum LoopSymptom {
     NeverWaits(u64),
     /// It has used this much real processor time without a system call.
     Computes(Span),
+    /// The programs of its machine have printed more than this many MiB.
+    Floods(u64),
+    /// Its machine has reached this limit of open files.
+    LeaksFiles(u64),
+    /// Its machine has reached this limit of processes and threads.
+    LeaksProcesses(u64),
+    /// Its machine has reached this limit of memory, in MiB.
+    LeaksMemory(u64),
 }
 
 impl LoopSymptom {
@@ -33,6 +41,10 @@ impl LoopSymptom {
                 "look for an endless loop, set \"processors\": 1 if it waits for another thread, or raise \
                  \"compute_limit\""
             }
+            Self::Floods(_) => "look for a loop that logs, or make it log less",
+            Self::LeaksFiles(_) => "look for a leak, or raise params.limits.open_files",
+            Self::LeaksProcesses(_) => "look for a leak, or raise params.limits.processes",
+            Self::LeaksMemory(_) => "look for a leak, or raise params.limits.memory_mib",
         }
     }
 }
@@ -45,6 +57,10 @@ impl fmt::Display for LoopSymptom {
                 write!(f, "is busy-looping: it has done the work of {calls} system calls without waiting")
             }
             Self::Computes(time) => write!(f, "has computed for {time} without a system call"),
+            Self::Floods(mib) => write!(f, "has printed more than {mib} MiB"),
+            Self::LeaksFiles(most) => write!(f, "has reached the limit of {most} open files"),
+            Self::LeaksProcesses(most) => write!(f, "has reached the limit of {most} processes and threads"),
+            Self::LeaksMemory(mib) => write!(f, "has reached the limit of {mib} MiB of memory"),
         }
     }
 }

@@ -128,6 +128,11 @@ impl CoverageGap {
                 "; if most do with --faults none, the store stops serving while a single node is cut off or down, and \
                  otherwise it needs a longer workload.timeout",
             ),
+            Self::OwnOperations { succeeded, operations } => words(
+                format!("only {succeeded} of {operations} operations succeeded"),
+                "; look at the answers with `run --history FILE.jsonl`, and if a refusal is a correct result, let the \
+                 client report it as \"done\"",
+            ),
             Self::AnyCall => words("there is no call to break", "; --faults timing needs none"),
             Self::AnyPair => words("there is no pair of requests to race", "; leave out --faults races"),
             Self::AnyWrite { routes } => words(
