@@ -6,6 +6,7 @@ mod bad_input;
 mod files;
 mod verdicts;
 pub(crate) mod wrong_results;
+mod machines;
 
 use serde_json::json;
 

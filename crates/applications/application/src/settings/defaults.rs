@@ -80,6 +80,7 @@ impl Default for Settings {
             start_order: None,
             containers: false,
             docker: None,
+            procfile: false,
             late_handshakes: false,
             working_dir: None,
             path: Vec::new(),
