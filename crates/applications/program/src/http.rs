@@ -2,6 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use ureq_proto::BodyMode;
+use ureq_proto::client::state::RecvResponse;
+use ureq_proto::client::{Call, MAX_RESPONSE_HEADERS, RecvResponseResult, SendRequestResult};
+use ureq_proto::http::{Request, StatusCode, header};
+use ureq_proto::parser::try_parse_response;
+
 /// The host that requests name. A server that puts it into a redirect means itself, unless a service has this name.
 pub(crate) const HOST: &str = "server";
 
@@ -31,49 +37,72 @@ pub(crate) struct Response {
     pub(crate) body: Vec<u8>,
 }
 
-/// The response and its length, if all of it has arrived. Nothing may follow it.
-pub(crate) fn parse(received: &[u8], is_closed: bool) -> Result<Option<(Response, usize)>, ()> {
-    let mut headers = [httparse::EMPTY_HEADER; 64];
-    let mut response = httparse::Response::new(&mut headers);
-    let head = match response.parse(received) {
-        Ok(httparse::Status::Complete(head)) => head,
-        Ok(httparse::Status::Partial) => return Ok(None),
-        Err(_) => return Err(()),
-    };
-    let status = response.code.unwrap_or(0);
-    let header = |name: &str| {
-        let header = response.headers.iter().find(|header| header.name.eq_ignore_ascii_case(name))?;
-        std::str::from_utf8(header.value).ok()
-    };
-    let rest = &received[head..];
-    let body = if header("transfer-encoding").is_some_and(|coding| coding.eq_ignore_ascii_case("chunked")) {
-        whole_chunks(rest)?
-    } else if let Some(length) = header("content-length").and_then(|length| length.parse::<usize>().ok()) {
-        rest.get(..length).map(<[u8]>::to_vec)
-    } else {
-        (is_closed || status == 204).then(|| rest.to_vec())
-    };
-    let location = header("location").map(str::to_owned);
-    Ok(body.map(|body| (Response { status, location, body }, received.len())))
+/// A call that waits for its response. Its request is a stand-in, because we send requests as their users wrote them.
+fn waiting_call() -> Option<Call<RecvResponse>> {
+    let mut call = Call::new(Request::get("http://server/").body(()).ok()?).ok()?.proceed();
+    call.write(&mut [0; 64]).ok()?;
+    if let SendRequestResult::RecvResponse(call) = call.proceed().ok()?? { Some(call) } else { None }
 }
 
-/// The body that arrives in chunks, if all are there.
-fn whole_chunks(mut rest: &[u8]) -> Result<Option<Vec<u8>>, ()> {
+/// What follows the interim responses, such as `103 Early Hints`. A call would reject a `100 Continue` with headers.
+fn without_interim(mut received: &[u8]) -> &[u8] {
+    while let Ok(Some((length, head))) = try_parse_response::<MAX_RESPONSE_HEADERS>(received)
+        && head.status().is_informational()
+        && head.status() != StatusCode::SWITCHING_PROTOCOLS
+    {
+        received = &received[length..];
+    }
+    received
+}
+
+/// The final response and its length, if all of it has arrived. Nothing may follow it.
+pub(crate) fn parse(received: &[u8], is_closed: bool) -> Result<Option<(Response, usize)>, ()> {
+    let mut bytes = without_interim(received).to_vec();
+    // A handler for Python's `http.server` may send chunks, although that server announces a version without them.
+    if bytes.starts_with(b"HTTP/1.0") {
+        bytes[..8].copy_from_slice(b"HTTP/1.1");
+    }
+    let mut call = waiting_call().ok_or(())?;
+    let (length, Some(head)) = call.try_response(&bytes, false).map_err(drop)? else { return Ok(None) };
     let mut body = Vec::new();
-    loop {
-        let (from, length) = match httparse::parse_chunk_size(rest) {
-            Ok(httparse::Status::Complete(chunk)) => chunk,
-            Ok(httparse::Status::Partial) => return Ok(None),
-            Err(_) => return Err(()),
-        };
-        let Some(chunk) = rest[from..].get(..length as usize) else { return Ok(None) };
-        if length == 0 {
-            // Perhaps more headers, and an empty line.
-            let end = &rest[from..];
-            return Ok((end.starts_with(b"\r\n") || end.ends_with(b"\r\n\r\n")).then_some(body));
+    if let RecvResponseResult::RecvBody(mut call) = call.proceed().ok_or(())? {
+        body.resize(bytes.len(), 0);
+        let (_, filled) = call.read(&bytes[length..], &mut body).map_err(drop)?;
+        body.truncate(filled);
+        if !call.can_proceed() || call.body_mode() == BodyMode::CloseDelimited && !is_closed {
+            return Ok(None);
         }
-        body.extend(chunk);
-        let Some(after) = rest.get(from + length as usize + 2..) else { return Ok(None) };
-        rest = after;
+    }
+    let location = head.headers().get(header::LOCATION).map(|it| String::from_utf8_lossy(it.as_bytes()).into_owned());
+    Ok(Some((Response { status: head.status().as_u16(), location, body }, received.len())))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn parsed(text: &str, is_closed: bool) -> Result<Option<(u16, Vec<u8>)>, ()> {
+        Ok(parse(text.as_bytes(), is_closed)?.map(|(response, _)| (response.status, response.body)))
+    }
+
+    #[test]
+    fn a_response_counts_once_it_is_whole() {
+        let interim = "HTTP/1.1 100 Continue\r\nServer: a\r\n\r\nHTTP/1.1 103 Early Hints\r\nLink: </a>\r\n\r\n";
+        for (text, status, body) in [
+            (&*format!("{interim}HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nab"), 200, "ab"),
+            ("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n1;x\r\nb\r\n0\r\nA: b\r\n\r\n", 200, "ab"),
+            ("HTTP/1.0 404 \r\nTransfer-Encoding: Chunked\r\n\r\n2\r\nab\r\n0\r\n\r\n", 404, "ab"),
+            ("HTTP/1.1 204 No Content\r\n\r\n", 204, ""),
+        ] {
+            (0..text.len()).for_each(|cut| assert_eq!(parsed(&text[..cut], true), Ok(None), "{}", &text[..cut]));
+            assert_eq!(parsed(text, false), Ok(Some((status, body.into()))));
+        }
+    }
+
+    #[test]
+    fn a_body_without_a_length_ends_with_its_connection() {
+        let text = "HTTP/1.0 200 OK\r\n\r\nab";
+        assert_eq!([parsed(text, false), parsed(text, true)], [Ok(None), Ok(Some((200, "ab".into())))]);
+        assert_eq!(parsed("-ERR unknown command\r\n", false), Err(()));
     }
 }
