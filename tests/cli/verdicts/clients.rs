@@ -121,12 +121,15 @@ fn a_script_reaches_the_servers_that_it_names_and_the_story_marks_the_wrong_read
 
 #[test]
 fn a_story_names_the_refused_write_that_a_read_has_returned() {
-    let rules = r#"if body == "b": held = body; return 429, """#;
+    let rules = |status: u16| format!(r#"if body == "b": held = body; return {status}, """#);
     let step = |at: &str, op: &str| json!({ "at": at, "client": 0, "op": op });
     let script = [step("1s", "put k0 a"), step("1500ms", "put k0 b"), step("2s", "get k0")];
-    let Some(lab) = with_http_store(rules, &json!({ "workload": { "ops": 0, "script": script } })) else { return };
-    let said = expect(&lab, "run s.json", 1, &["[refused, but read later]", "the server had refused with 429"]);
+    let changes = json!({ "workload": { "ops": 0, "script": script } });
+    let Some(lab) = with_http_store(&rules(403), &changes) else { return };
+    let said = expect(&lab, "run s.json", 1, &["[refused, but read later]", "the server had refused with 403"]);
     assert!(!said.out.contains("missing later"), "{}", said.out);
+    // No specification promises that this status means a refusal.
+    expect(&with_http_store(&rules(429), &changes).unwrap(), "run s.json", 0, &[]);
 }
 
 #[test]

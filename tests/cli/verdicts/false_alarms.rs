@@ -39,7 +39,9 @@ while True:
 
 #[test]
 fn only_documented_errors_of_redis_mean_that_nothing_was_done() {
-    for (error, code) in [("ERR Connection timed out", 0), ("READONLY You can't write", 1)] {
+    for (error, code) in
+        [("ERR Connection timed out", 0), ("CLUSTERDOWN No leader", 0), ("READONLY You can't write", 1)]
+    {
         let Some(lab) = with_python_server(&REDIS.replace("ERROR", error), &json!({})) else { return };
         expect(&lab, "run s.json", code, &[]);
     }

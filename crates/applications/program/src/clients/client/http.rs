@@ -63,11 +63,10 @@ pub(super) async fn ask(requests: &HttpRequests, values: &Values, line: &mut Lin
     })
 }
 
-/// The statuses with which a server refuses to carry out a request (RFC 9110, section 15.5, and RFC 6585). Among the
-/// others are 408 and 409, which proxies and databases also send when they have given up waiting for an outcome.
-/// Only for `cas` does the scenario promise what 409 means.
-const NO_EFFECT: [u16; 21] =
-    [400, 401, 402, 403, 404, 405, 406, 407, 410, 411, 412, 413, 414, 415, 416, 417, 421, 422, 428, 429, 431];
+/// The statuses whose definition says that the server has not carried out the request (RFC 9110, section 15.5, and
+/// RFC 6585). Proxies and databases also send 408 and 409 when they have given up waiting for an outcome, and etcd
+/// applies most writes that it answers with 429. Only for `cas` does the scenario promise what 409 means.
+const NO_EFFECT: [u16; 15] = [400, 401, 403, 405, 407, 411, 412, 413, 414, 415, 417, 421, 422, 428, 431];
 
 fn failure(line: &Line, status: u16, body: &str) -> Failed {
     line.note_error(&format!("HTTP {status} {body}"));

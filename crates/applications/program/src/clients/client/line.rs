@@ -96,6 +96,8 @@ pub(super) struct Line {
     /// Whether no earlier operation has used it.
     pub(super) is_new: bool,
     is_kept: bool,
+    /// Whether its operation has sent anything on it.
+    has_sent: bool,
     /// The server that its operation has asked first, and the redirects since, each with the resource that it names.
     asked: NodeId,
     redirects: Vec<(Port, String)>,
@@ -125,6 +127,7 @@ impl Line {
             received: Vec::new(),
             is_new: idle.is_none(),
             is_kept: false,
+            has_sent: false,
             asked,
             redirects,
         };
@@ -215,14 +218,14 @@ impl Line {
         self.network.redirected.borrow_mut().push(self.asked);
     }
 
-    /// What an error of the connection means for its operation.
+    /// What an error of the connection means for its operation. A route can also be lost after a request has arrived.
     fn failed(&self, error: i32) -> Failed {
         match error {
             libc::ECONNREFUSED => self.note_error("connection refused"),
             libc::EHOSTUNREACH => self.note_error("no route to host"),
             _ => return Failed::Unclear,
         }
-        Failed::Busy
+        if self.has_sent { Failed::Unclear } else { Failed::Busy }
     }
 
     /// Leaves it to the next operation.
@@ -235,7 +238,7 @@ impl Line {
             let mut sockets = self.network.sockets.borrow_mut();
             if sockets.ready(self.socket) & libc::EPOLLOUT as u32 != 0 {
                 match sockets.write(self.socket, bytes) {
-                    Ok(count) => bytes = &bytes[count..],
+                    Ok(count) => (bytes, self.has_sent) = (&bytes[count..], true),
                     Err(Failure::Wait) => {}
                     Err(Failure::Error(error)) => return Poll::Ready(Err(self.failed(error))),
                 }

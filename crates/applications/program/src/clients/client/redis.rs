@@ -14,11 +14,11 @@ const PATIENCE: u32 = 1000;
 const DEPTH: u32 = 4;
 
 /// How the errors begin with which Redis refuses a command before it runs it. A proxy reports a timeout or a lost
-/// connection with `ERR`, and the command may still run then.
-const NO_EFFECT: [&str; 18] = [
+/// connection with `ERR`, and the command may still run then. Stores that replicate with Raft answer `CLUSTERDOWN` or
+/// `TRYAGAIN` when they lose their leader, also for a write that is committed later.
+const NO_EFFECT: [&str; 16] = [
     "ASK ",
     "BUSY ",
-    "CLUSTERDOWN ",
     "CROSSSLOT ",
     "DENIED ",
     "ERR max number of clients",
@@ -33,7 +33,6 @@ const NO_EFFECT: [&str; 18] = [
     "NOREPLICAS ",
     "OOM ",
     "READONLY ",
-    "TRYAGAIN ",
 ];
 
 fn failure(error: &str) -> Failed {
@@ -164,7 +163,8 @@ pub(super) async fn ask_primary(sentinel: &mut Line, replicas: u32, op: &Op) -> 
     let wait = command(&["WAIT", &replicas.to_string(), &PATIENCE.to_string()]);
     let commands = [command(&["MULTI"]), command_for(op), command(&["INCR", "operations"]), command(&["EXEC"]), wait];
     match &exchange(&mut line, &commands).await?[..] {
-        [.., Said::Error(error), _] => Err(failure(error)),
+        // If `MULTI` was refused, the operation may have run by itself.
+        [Said::Status(_), .., Said::Error(error), _] | [_, Said::Error(error), ..] => Err(failure(error)),
         [.., Said::List(said), Said::Number(confirmed)] if *confirmed >= replicas.into() => {
             answer(op, said).inspect(|_| line.keep())
         }
