@@ -4,6 +4,7 @@
 
 mod bad_input;
 mod files;
+mod logins;
 
 use serde_json::json;
 

@@ -6,6 +6,7 @@
 //! programs print and send.
 
 mod authorization;
+mod literals;
 mod masks;
 mod recognise;
 
@@ -22,6 +23,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
 use crate::settings::{Secret, Settings};
+pub use literals::{Literal, Syntax, is_login, literals_in};
 use masks::Masks;
 pub use recognise::{
     credentials_in, has_credentials, is_distinctive, is_flag, is_harmless, is_plain_name, is_secret_name,

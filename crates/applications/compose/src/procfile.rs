@@ -1,24 +1,13 @@
-//! Reads a Procfile, and the `.env` beside it, as Foreman, Honcho and Goreman do.
+//! Reads a Procfile, as Foreman, Honcho and Goreman do.
 
-use std::collections::BTreeMap;
 use std::path::Path;
-use std::rc::Rc;
 
-use seedstorm_application::secrets::is_distinctive;
-use seedstorm_base::atomic_file::parent_directory;
-use serde_json::{Map, Value, json};
-
-use crate::dotenv::EnvFile;
 use crate::paths;
 use crate::report::Report;
-use crate::secrets::Collector;
 use seedstorm_yaml::place::{Error, Place};
 
 /// Each line gets a machine.
 const MOST_LINES: usize = 200;
-/// Runners give the first line this `$PORT`, unless `.env` has another, and each further line 100 more.
-const FIRST_PORT: u16 = 5_000;
-const PORT_STEP: u16 = 100;
 
 /// One `name: command` of a Procfile.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,19 +20,11 @@ pub struct StartLine {
     pub line: usize,
 }
 
-/// A Procfile with its variables.
+/// A Procfile.
 #[derive(Clone, Debug)]
 pub struct Procfile {
     /// Its entries, in order.
     pub lines: Vec<StartLine>,
-    /// The variables of `.env`, with placeholders for secrets.
-    pub env: BTreeMap<String, String>,
-    /// The setting `secrets`, which declares these placeholders.
-    pub secrets: Map<String, Value>,
-    /// The warnings about `.env`, such as those for variables that are not set.
-    pub warnings: Vec<String>,
-    /// The value of each secret that no other text has by chance, and its placeholder.
-    placeholders: Vec<(String, String)>,
 }
 
 /// Whether a file has the name of a Procfile, such as `Procfile` or `Procfile.dev`.
@@ -103,52 +84,23 @@ fn parse(text: &str) -> Result<Vec<StartLine>, (usize, String)> {
     Ok(all)
 }
 
+fn error_in(path: &Path, line: usize, message: String) -> Error {
+    Error { place: Place { file: path.display().to_string(), line, column: 0 }, key: String::new(), message }
+}
+
+/// The text of a Procfile or of its `.env`.
+pub(crate) fn read(path: &Path, report: &Report) -> Result<String, Error> {
+    paths::read(path, report).map_err(|why| error_in(path, 0, format!("cannot be read: {why}")))
+}
+
 impl Procfile {
-    /// Reads a Procfile. The paths of its secrets are relative to `project`.
+    /// Reads a Procfile.
     ///
     /// # Errors
-    /// It or its `.env` cannot be read, or is invalid.
-    pub fn load(path: &Path, project: &Path) -> Result<Self, Error> {
-        let error = |path: &Path, (line, message)| Error {
-            place: Place { file: path.display().to_string(), line, column: 0 },
-            key: String::new(),
-            message,
-        };
-        let secrets = Rc::new(Collector::new(&BTreeMap::new()));
-        let report = &Report::new(&secrets);
-        let read =
-            |path: &Path| paths::read(path, report).map_err(|why| error(path, (0, format!("cannot be read: {why}"))));
-        let lines = parse(&read(path)?).map_err(|why| error(path, why))?;
-
-        let (file, mut env) = (parent_directory(path).join(".env"), BTreeMap::new());
-        if file.is_file() {
-            EnvFile { file: &file.display().to_string(), outer: &|_| None, is_raw: false, report }
-                .parse(&read(&file)?, &mut env);
-        }
-        report.errors.take().into_iter().next().map_or(Ok(()), Err)?;
-        let mut placeholders = Vec::new();
-        for (name, value) in &mut env {
-            let plain = std::mem::replace(value, secrets.conceal_of_service(name, value));
-            placeholders.extend((plain != *value && is_distinctive(&plain)).then(|| (plain, value.clone())));
-        }
-        let mut scenario = json!({ "params": { "env": env } });
-        secrets.declare(&mut scenario, project);
-        let secrets = scenario["params"]["secrets"].as_object().cloned().unwrap_or_default();
-        let warnings = report.warnings.take().iter().map(Error::to_string).collect();
-        Ok(Self { lines, env, secrets, warnings, placeholders })
-    }
-
-    /// A text with placeholders for the secrets of `.env`.
-    #[must_use]
-    pub fn conceal(&self, text: &str) -> String {
-        self.placeholders.iter().fold(text.to_owned(), |text, (value, placeholder)| text.replace(value, placeholder))
-    }
-
-    /// The value of `$PORT` that the usual runners give the entry at this place.
-    #[must_use]
-    pub fn usual_port(&self, place: usize) -> u16 {
-        let first = self.env.get("PORT").and_then(|port| port.parse().ok()).unwrap_or(FIRST_PORT);
-        first.saturating_add(PORT_STEP.saturating_mul(u16::try_from(place).unwrap_or(u16::MAX)))
+    /// It cannot be read, or is invalid.
+    pub fn load(path: &Path) -> Result<Self, Error> {
+        let lines = parse(&read(path, &Report::default())?).map_err(|(line, why)| error_in(path, line, why))?;
+        Ok(Self { lines })
     }
 }
 
@@ -180,18 +132,5 @@ mod tests {
         ] {
             assert!(parse(text).is_err_and(|error| error.0 == line && error.1.contains(why)), "{text}");
         }
-    }
-
-    #[test]
-    fn the_variables_of_dotenv_are_read_without_their_secrets() {
-        let directory = tempfile::tempdir().unwrap();
-        std::fs::write(directory.path().join("Procfile"), "a: ./db").unwrap();
-        std::fs::write(directory.path().join(".env"), "PORT=7000\r\nAPI_TOKEN=k3y-of-the-store-91\r\nD=$HOME/x")
-            .unwrap();
-        let procfile = Procfile::load(&directory.path().join("Procfile"), directory.path()).unwrap();
-        assert_eq!((procfile.usual_port(2), &*procfile.env["API_TOKEN"]), (7_200, "[secret:API_TOKEN]"));
-        assert_eq!(procfile.conceal("./db --token k3y-of-the-store-91 7000"), "./db --token [secret:API_TOKEN] 7000");
-        assert!(procfile.secrets.contains_key("API_TOKEN"));
-        assert!(matches!(&procfile.warnings[..], [warning] if warning.contains("HOME")), "{:?}", procfile.warnings);
     }
 }

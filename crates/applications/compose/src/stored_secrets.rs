@@ -9,8 +9,10 @@ use serde_json::Value;
 
 use crate::dotenv::EnvFile;
 use crate::paths;
+use crate::procfile::Procfile;
 use crate::report::Report;
 use crate::secrets::read_secret_file;
+use crate::store_inputs::credentials_of;
 use crate::variables::Lookup;
 use seedstorm_yaml::place::{Error, Place};
 use seedstorm_yaml::tree::Variables;
@@ -94,6 +96,10 @@ impl Reader<'_> {
         };
         match (from, &inherited) {
             (SecretSource::File(_), _) => return read_secret_file(&path).ok_or(format!("create {}", path.display())),
+            (SecretSource::Procfile(_), _) => {
+                let typed = Procfile::load(&path).ok().and_then(|file| credentials_of(&file).remove(variable));
+                return typed.or(inherited).ok_or_else(|| "set it in the environment".to_owned());
+            }
             (SecretSource::DotEnv(_), Some(value)) => return Ok(value.clone()),
             _ => {}
         }

@@ -47,7 +47,7 @@ fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Resul
     check(args)?;
     let (files, trials) = (&options.failure_args.open()?, Trials { args, runners, started });
     let cluster = Cluster::read(args)?;
-    cluster.launch.iter().flat_map(|launch| &launch.procfile.warnings).for_each(|note| console.print_note(note));
+    cluster.inputs.notes.iter().for_each(|note| console.print_note(note));
     let lacks_host = |line: &str| !line.contains("{host}");
     if cluster.launch.is_none() && args.client_lines().any(lacks_host) {
         console.print_note("commands run beside the services of a Compose file, and reach them at {host} and {port}");

@@ -40,6 +40,8 @@ pub enum SecretSource {
     RawEnvFile(String),
     /// The whole content of a file.
     File(String),
+    /// The start lines of a Procfile.
+    Procfile(String),
 }
 
 impl SecretSource {
@@ -48,7 +50,11 @@ impl SecretSource {
     pub fn path(&self) -> Option<&str> {
         match self {
             Self::Environment => None,
-            Self::DotEnv(path) | Self::EnvFile(path) | Self::RawEnvFile(path) | Self::File(path) => Some(path),
+            Self::DotEnv(path)
+            | Self::EnvFile(path)
+            | Self::RawEnvFile(path)
+            | Self::File(path)
+            | Self::Procfile(path) => Some(path),
         }
     }
 }

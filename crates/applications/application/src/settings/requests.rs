@@ -1,5 +1,7 @@
 //! The requests of a store, as its author would type them.
 
+use std::collections::BTreeMap;
+
 use seedstorm_model::protocol::ParamError;
 use serde::{Deserialize, Serialize};
 
@@ -18,6 +20,15 @@ pub struct StoreRequests {
     /// The request that sets `{key}` to `{new}` if its value is `{old}`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cas: Option<String>,
+    /// The headers of each HTTP request, as a map from name to value. They replace the usual ones of the same name.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub headers: BTreeMap<String, String>,
+    /// The user to whom `password` belongs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub user: Option<String>,
+    /// The password with which clients log in: by `AUTH` in the Redis protocol, and by the scheme `Basic` in HTTP.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub password: Option<String>,
 }
 
 /// How a request is sent.
@@ -79,7 +90,7 @@ impl StoreRequests {
         [("put", self.put.as_str()), ("get", self.get.as_str())].into_iter().chain(cas)
     }
 
-    /// Checks the placeholders and the kinds of the requests.
+    /// Checks the placeholders and the kinds of the requests, their headers and their login.
     ///
     /// # Errors
     /// A request is invalid. The error has the path of its field under `params`.
@@ -114,7 +125,45 @@ impl StoreRequests {
                 return error("a quotation mark is not closed".to_owned());
             }
         }
+        let in_field = |field| move |why: String| ParamError::new(&format!("client.requests.{field}"), why);
+        self.check_headers().map_err(in_field("headers"))?;
+        self.check_login().map_err(in_field("password"))
+    }
+
+    /// No error quotes a value, because that may be a credential.
+    fn check_headers(&self) -> Result<(), String> {
+        for (name, value) in &self.headers {
+            if self.kind() != RequestKind::Http {
+                let remedy = if self.kind() == RequestKind::Redis { "give a password" } else { "add them to that" };
+                return Err(format!("only HTTP has headers, but the put is {}; {remedy} instead", self.kind().name()));
+            }
+            let is_in_name = |char: char| char.is_ascii_alphanumeric() || "!#$%&'*+-.^_`|~".contains(char);
+            if name.is_empty() || !name.chars().all(is_in_name) || value.is_empty() || value.contains(char::is_control)
+            {
+                return Err("expected a name and a value in one line, such as 'X-Token: abc'".to_owned());
+            }
+            if ["connection", "content-length", "transfer-encoding"].iter().any(|own| name.eq_ignore_ascii_case(own)) {
+                return Err(format!("the client decides on {name} itself; remove this header"));
+            }
+            if let Some(stray) = ["{key}", "{value}", "{host}", "{port}"].iter().find(|it| value.contains(**it)) {
+                return Err(format!(
+                    "{name} is the same in all requests, so it has no {stray}; use a command such as curl"
+                ));
+            }
+        }
         Ok(())
+    }
+
+    fn check_login(&self) -> Result<(), String> {
+        let has_header = self.headers.keys().any(|name| name.eq_ignore_ascii_case("authorization"));
+        let why = match (self.password.as_deref(), self.kind()) {
+            (None, _) if self.user.is_some() => "a user needs a password; add one",
+            (Some(""), _) => "it is empty; give the password, or leave this out",
+            (Some(_), RequestKind::Command) => "a command logs in by itself; add the password to the commands instead",
+            (Some(_), _) if has_header => "it would be sent as the header Authorization; remove one of the two",
+            _ => return Ok(()),
+        };
+        Err(why.to_owned())
     }
 }
 
@@ -162,7 +211,8 @@ mod tests {
             ("set {key} {value}", "get {key}", "put", "SET in capitals"),
             ("ctl '{key} {value}", "ctl {key}", "put", "not closed"),
         ] {
-            let error = StoreRequests { put: put.into(), get: get.into(), cas: None }.check().unwrap_err();
+            let error =
+                StoreRequests { put: put.into(), get: get.into(), ..StoreRequests::default() }.check().unwrap_err();
             assert!(error.field.ends_with(field) && error.message.contains(why), "{put}: {}", error.message);
         }
     }

@@ -13,6 +13,9 @@ use seedstorm_cli::options::gate_options::GateOptions;
 /// A request that begins with a method and a path is sent by HTTP, and one that begins with another word in capitals by
 /// the Redis protocol. Anything else is a command, in which {port} and {host} name a node. seedstorm learns the answers
 /// in a trial run.
+///
+/// Lines and requests can name the variables of the terminal and of `.env`. No file that seedstorm writes has their
+/// credentials; see `seedstorm guide secrets`.
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Args {
@@ -32,6 +35,15 @@ pub(crate) struct Args {
     /// The request that sets {key} to {new} if its value is {old}
     #[arg(long, value_name = "REQUEST", requires = "put")]
     pub(super) cas: Option<String>,
+    /// A header of each HTTP request, such as 'X-Token: $TOKEN'; can be repeated
+    #[arg(long, value_name = "NAME: VALUE", requires = "put")]
+    pub(super) header: Vec<String>,
+    /// The password with which clients log in: by AUTH in the Redis protocol, and by the scheme Basic in HTTP
+    #[arg(long, requires = "put", allow_hyphen_values = true)]
+    pub(super) password: Option<String>,
+    /// The user to whom --password belongs
+    #[arg(long, value_name = "NAME", requires = "password")]
+    pub(super) user: Option<String>,
     /// What the store promises. `durable` allows stale reads, and checks only that no acknowledged write is lost
     #[arg(long, value_parser = ["linearizable", "durable"], default_value = "linearizable")]
     pub(super) promise: String,

@@ -1,6 +1,6 @@
 //! What the commands of a cluster need of this machine, so that they run as they do in the user's terminal.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Component, Path, PathBuf};
 use std::process::Command;
 
@@ -11,9 +11,9 @@ const SYSTEM_PATH: [&str; 6] = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin"
 /// The directories that every machine has.
 const SYSTEM: [&str; 8] = ["/usr", "/opt", "/bin", "/sbin", "/lib", "/lib64", "/dev", "/proc"];
 
-/// Command lines, and the directory in which they run.
+/// Command lines with the values of their variables, and the directory in which they run.
 pub(super) struct Commands<'a> {
-    pub(super) lines: Vec<&'a str>,
+    pub(super) lines: Vec<String>,
     pub(super) directory: &'a Path,
 }
 
@@ -38,6 +38,12 @@ fn libraries_of(program: &Path) -> Vec<PathBuf> {
     let output = Command::new("ldd").arg(program).output().map(|it| it.stdout).unwrap_or_default();
     let path = |line: &str| Some(PathBuf::from(line.split_once(" => ")?.1.rsplit_once(" (")?.0));
     String::from_utf8_lossy(&output).lines().filter_map(path).collect()
+}
+
+/// The home directory in these variables, if it is one of this machine that the simulated ones lack.
+pub(super) fn home_in(variables: &BTreeMap<String, String>) -> Option<String> {
+    let is_own = |home: &Path| home.is_absolute() && home.parent().is_some() && home.is_dir() && !is_of_system(home);
+    variables.get("HOME").filter(|home| is_own(Path::new(home))).cloned()
 }
 
 impl Commands<'_> {
@@ -92,6 +98,19 @@ impl Commands<'_> {
         directories.filter(|it| !is_of_system(it)).map(|it| it.display().to_string()).collect()
     }
 
+    /// The entries of the home directory in which the commands name something, such as `~/go` for `~/go/bin/store`.
+    /// Each machine gets a copy of these.
+    pub(super) fn entries_of(&self, home: &str) -> BTreeSet<String> {
+        let entry = |word: &str| {
+            let first = Path::new(word).strip_prefix(home).ok()?.components().next();
+            let entry: PathBuf = Path::new(home).components().chain(first).collect();
+            (first != Some(Component::ParentDir) && entry.exists()).then_some(entry)
+        };
+        let entries: BTreeSet<PathBuf> = self.words().filter_map(entry).collect();
+        let count = if entries.contains(Path::new(home)) { 1 } else { entries.len() };
+        entries.iter().take(count).map(|entry| entry.display().to_string()).collect()
+    }
+
     /// The files that are named by an absolute path, and that a machine would not have.
     pub(super) fn outside_files(&self) -> BTreeSet<String> {
         let is_outside = |path: &Path| path.is_absolute() && path.is_file() && !is_of_system(path);
@@ -109,11 +128,12 @@ mod tests {
         let (directory, settings) = (&root.path().join("a/b"), root.path().join("db.conf"));
         std::fs::create_dir_all(directory).unwrap();
         std::fs::write(&settings, "").unwrap();
-        let project = |line| Commands { lines: vec![line], directory }.project().canonicalize().unwrap();
+        let project =
+            |line: &str| Commands { lines: vec![line.to_owned()], directory }.project().canonicalize().unwrap();
         assert_eq!(project("./db --data ../new"), directory.canonicalize().unwrap());
         assert_eq!(project("./db --config=../../db.conf"), root.path().canonicalize().unwrap());
         let line = format!("/bin/sh {} /absent", settings.display());
-        let outside = Commands { lines: vec![&line], directory }.outside_files();
+        let outside = Commands { lines: vec![line], directory }.outside_files();
         assert_eq!(Vec::from_iter(outside), [settings.display().to_string()]);
     }
 }

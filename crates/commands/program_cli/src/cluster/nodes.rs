@@ -11,9 +11,10 @@ use seedstorm_campaign::formats::{self, placed};
 use seedstorm_campaign::shipped;
 use seedstorm_cli::terminal::error::CliError;
 use seedstorm_compose as compose;
-use seedstorm_compose::{Procfile, StartLine};
+use seedstorm_compose::{Procfile, StartLine, StoreInputs};
 
 use super::args::Args;
+use crate::project::variables;
 
 /// The commands that compile a program before they run it.
 const COMPILERS: [&str; 5] = ["go run", "cargo run", "mvn ", "gradle ", "./gradlew "];
@@ -33,7 +34,6 @@ pub(super) struct Node {
 /// How the lines of a Procfile start.
 #[derive(Clone, Debug)]
 pub(super) struct Launch {
-    pub(super) procfile: Procfile,
     /// The directory in which they start.
     pub(super) directory: PathBuf,
     /// Whether each waits for the one before it.
@@ -46,6 +46,16 @@ pub(super) struct Cluster {
     pub(super) nodes: Vec<Node>,
     /// A Compose file says itself how its services start.
     pub(super) launch: Option<Launch>,
+    /// The variables of its lines, and these lines and its requests without their credentials.
+    pub(super) inputs: StoreInputs,
+}
+
+/// Also gives the credentials of the command line to the scenarios of this process.
+fn inputs_of(file: &Path, procfile: Option<&Procfile>, args: &Args) -> Result<StoreInputs, CliError> {
+    let inputs = StoreInputs::read(file, procfile, &args.typed(), &variables::environment());
+    let inputs = inputs.map_err(|error| placed(error, None))?;
+    variables::give(inputs.inherited());
+    Ok(inputs)
 }
 
 fn node_of(start: &StartLine, all: &[StartLine], file: &Path) -> Result<Node, CliError> {
@@ -82,10 +92,11 @@ impl Cluster {
             return Err(CliError::input("--only needs a Compose file; in a Procfile, put a # before a line"));
         }
         let directory = parent_directory(&file).to_owned();
-        let procfile = Procfile::load(&file, &directory).map_err(|error| placed(error, None))?;
+        let procfile = Procfile::load(&file).map_err(|error| placed(error, None))?;
         let nodes =
             procfile.lines.iter().map(|start| node_of(start, &procfile.lines, &file)).collect::<Result<_, _>>()?;
-        Ok(Self { file, nodes, launch: Some(Launch { procfile, directory, is_in_order: !args.start_together }) })
+        let inputs = inputs_of(&file, Some(&procfile), args)?;
+        Ok(Self { file, nodes, launch: Some(Launch { directory, is_in_order: !args.start_together }), inputs })
     }
 
     fn of_compose(file: PathBuf, args: &Args) -> Result<Self, CliError> {
@@ -105,14 +116,14 @@ impl Cluster {
             Node { name: name.clone(), published, ..Node::default() }
         };
         let nodes = document.value()["params_of"].as_object().into_iter().flatten().map(node).collect();
-        Ok(Self { file, nodes, launch: None })
+        Ok(Self { inputs: inputs_of(&file, None, args)?, file, nodes, launch: None })
     }
 
     pub(super) fn has_ports(&self) -> bool {
         self.nodes.iter().any(|node| node.port.is_some())
     }
 
-    fn lines(&self) -> impl Iterator<Item = &str> + Clone {
+    pub(super) fn lines(&self) -> impl Iterator<Item = &str> + Clone {
         self.nodes.iter().filter_map(|node| Some(node.start.as_ref()?.command.as_str()))
     }
 
@@ -125,10 +136,11 @@ impl Cluster {
                 self.nodes.iter().enumerate().map(|(place, it)| Node { variable: value(place, it), ..it.clone() });
             Self { nodes: nodes.collect(), ..self.clone() }
         };
-        let usual = |place: usize| launch.procfile.usual_port(place);
+        let usual = |place: usize| self.inputs.usual_port(place);
         let is_written =
             |node: &Node| node.port.is_some_and(|port| self.lines().any(|it| it.contains(&port.to_string())));
-        let names_variable = self.lines().any(|line| line.contains("PORT")) || launch.procfile.env.contains_key("PORT");
+        let names_variable =
+            self.lines().any(|line| line.contains("PORT")) || self.inputs.variables().contains_key("PORT");
         let has_usual_ports = self.nodes.iter().enumerate().all(|(place, node)| node.port == Some(usual(place)));
         let first = with_variable(&|place, _| (names_variable || has_usual_ports).then(|| usual(place)));
 

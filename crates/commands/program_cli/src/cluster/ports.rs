@@ -77,13 +77,16 @@ pub(super) fn assign(trials: &Trials<'_, '_>, cluster: &Cluster) -> Result<Vec<C
 }
 
 /// The command line with these ports. Requests that the user has not given are examples.
-fn command_with(args: &Args, ports: &[u16]) -> String {
+fn command_with(args: &Args, cluster: &Cluster, ports: &[u16]) -> String {
     let mut words =
         vec!["cluster".to_owned(), quote(&args.file.to_string_lossy()), "--ports".to_owned(), listed(ports, ",")];
-    let mut option = |name: &str, value: &str| words.extend([name.to_owned(), quote(value)]);
+    let mut option = |name: &str, value: &str| words.extend([name.to_owned(), quote(cluster.inputs.conceal(value))]);
     option("--put", args.put.as_deref().unwrap_or("PUT /kv/{key} {value}"));
     option("--get", args.get.as_deref().unwrap_or("GET /kv/{key}"));
     args.cas.iter().for_each(|cas| option("--cas", cas));
+    args.header.iter().for_each(|header| option("--header", header));
+    args.user.iter().for_each(|user| option("--user", user));
+    args.password.iter().for_each(|password| option("--password", password));
     args.setup.iter().for_each(|setup| option("--setup", setup));
     if args.promise == "durable" {
         option("--promise", &args.promise);
@@ -104,7 +107,7 @@ pub(super) fn advise(trials: &Trials<'_, '_>, cluster: &Cluster) -> CliError {
     if !args.ports.is_empty() {
         return CliError::input(format!(
             "--put and --get are missing; run this, {REQUESTS}:{LINE_BREAK}  {}",
-            command_with(args, &args.ports)
+            command_with(args, cluster, &args.ports)
         ));
     }
     let (cluster, open) = match listening(trials, cluster) {
@@ -126,14 +129,17 @@ pub(super) fn advise(trials: &Trials<'_, '_>, cluster: &Cluster) -> CliError {
     };
     let advice = match (0..MOST_TRIED).find(works) {
         Some(nth) => {
-            format!("a put could be read back through these, so run:{LINE_BREAK}  {}", command_with(args, &column(nth)))
+            format!(
+                "a put could be read back through these, so run:{LINE_BREAK}  {}",
+                command_with(args, &cluster, &column(nth))
+            )
         }
         None if column(0).is_empty() => "check the start lines, and whether the store needs --setup".to_owned(),
         None => {
             let how = if args.put.is_some() { "which shows why no put could be read back" } else { REQUESTS };
             format!(
                 "choose the port for clients of each node, and run a command like this, {how}:{LINE_BREAK}  {}",
-                command_with(args, &column(0))
+                command_with(args, &cluster, &column(0))
             )
         }
     };

@@ -4,17 +4,19 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
+use seedstorm_application::secrets::Syntax;
 use seedstorm_application::settings::{RequestKind, StoreRequests, command_words};
 use seedstorm_application::spec::PROTOCOL;
 use seedstorm_application::stored::project_path;
 use seedstorm_base::atomic_file::parent_directory;
+use seedstorm_base::json::to_value;
 use seedstorm_cli::terminal::shell::quote;
-use seedstorm_compose::Procfile;
+use seedstorm_compose::{StoreInputs, Typed};
 use seedstorm_kernel::scenario::{Document, Origin, ScenarioError};
 use serde_json::{Value, json};
 
 use super::args::Args;
-use super::host::Commands;
+use super::host::{self, Commands};
 use super::nodes::{Cluster, Launch, Node};
 use super::yaml::Yaml;
 use crate::project;
@@ -27,8 +29,14 @@ const ELECTION: &str = "3s";
 
 /// The option that a setting of the scenario comes from.
 pub(super) fn option_of(path: &str) -> Option<&'static str> {
-    let options =
-        [("requests.put", "--put"), ("requests.get", "--get"), ("requests.cas", "--cas"), (".port", "--ports")];
+    let options = [
+        ("requests.put", "--put"),
+        ("requests.get", "--get"),
+        ("requests.cas", "--cas"),
+        ("requests.headers", "--header"),
+        ("requests.password", "--password"),
+        (".port", "--ports"),
+    ];
     let is_setup = path.contains(".tests[");
     options.iter().find(|(end, _)| path.ends_with(end)).map(|(_, option)| *option).or(is_setup.then_some("--setup"))
 }
@@ -47,9 +55,44 @@ fn within(directory: &Path, path: &Path) -> Option<String> {
     Some(path.strip_prefix(directory).ok()?.display().to_string()).filter(|path| !path.is_empty())
 }
 
+/// The headers of `--header`. As in HTTP, the values of a repeated name are a list.
+fn headers<'a>(lines: impl Iterator<Item = &'a str>) -> BTreeMap<String, String> {
+    let mut all = BTreeMap::<String, String>::new();
+    for (name, value) in lines.map(|line| line.split_once(':').unwrap_or((line, ""))) {
+        let known = all.entry(name.to_owned()).or_default();
+        known.extend([if known.is_empty() { "" } else { ", " }, value.trim()]);
+    }
+    all
+}
+
 impl Args {
     pub(super) fn requests(&self) -> Option<StoreRequests> {
-        Some(StoreRequests { put: self.put.clone()?, get: self.get.clone()?, cas: self.cas.clone() })
+        Some(StoreRequests {
+            put: self.put.clone()?,
+            get: self.get.clone()?,
+            cas: self.cas.clone(),
+            headers: headers(self.header.iter().map(String::as_str)),
+            user: self.user.clone(),
+            password: self.password.clone(),
+        })
+    }
+
+    /// The options that can have variables and credentials.
+    pub(super) fn typed(&self) -> Vec<Typed> {
+        let of_requests = if self.has_commands() { Syntax::Command } else { Syntax::Request };
+        let options = [
+            ("--password", self.password.as_slice(), Syntax::Password),
+            ("--user", self.user.as_slice(), Syntax::Request),
+            ("--header", &self.header, Syntax::Header),
+            ("--put", self.put.as_slice(), of_requests),
+            ("--get", self.get.as_slice(), of_requests),
+            ("--cas", self.cas.as_slice(), of_requests),
+            ("--setup", &self.setup, Syntax::Command),
+        ];
+        let each = options.into_iter().flat_map(|(option, texts, syntax)| {
+            texts.iter().map(move |text| Typed { origin: option.to_owned(), text: text.clone(), syntax })
+        });
+        each.collect()
     }
 
     fn has_commands(&self) -> bool {
@@ -100,10 +143,6 @@ impl Cluster {
         yaml.0
     }
 
-    fn conceal(&self, text: &str) -> String {
-        self.launch.as_ref().map_or_else(|| text.to_owned(), |launch| launch.procfile.conceal(text))
-    }
-
     /// Adds the settings of clients and faults.
     fn add_test(&self, args: &Args, depth: usize, yaml: &mut Yaml) {
         let Some(requests) = args.requests().filter(|_| self.has_ports()) else { return };
@@ -113,7 +152,10 @@ impl Cluster {
         yaml.entry(depth, "wait_for_ports", json!([]));
         yaml.section(depth, "client");
         yaml.section(depth + 1, "requests");
-        requests.all().for_each(|(field, request)| yaml.entry(depth + 2, field, self.conceal(request)));
+        requests.all().for_each(|(field, request)| yaml.entry(depth + 2, field, self.inputs.conceal(request)));
+        yaml.optional(depth + 2, "headers", json!(headers(args.header.iter().map(|line| self.inputs.conceal(line)))));
+        yaml.optional(depth + 2, "user", args.user.as_deref().map(|user| self.inputs.conceal(user)));
+        yaml.optional(depth + 2, "password", args.password.as_deref().map(|password| self.inputs.conceal(password)));
         yaml.entry(depth, "fault_level", "cluster");
         let exempt: &[&str] = match (args.no_restarts, args.no_power_failures) {
             (true, _) => &["kill"],
@@ -131,7 +173,7 @@ impl Cluster {
             yaml.section(2, "tests");
             for line in &args.setup {
                 let port = node.port.map_or_else(|| "{port}".to_owned(), |port| port.to_string());
-                let line = self.conceal(line).replace("{host}", "127.0.0.1").replace("{port}", &port);
+                let line = self.inputs.conceal(line).replace("{host}", "127.0.0.1").replace("{port}", &port);
                 yaml.item(3, &json!({ "command": command(&line), "when": "first" }));
             }
         }
@@ -140,8 +182,15 @@ impl Cluster {
     fn add_compose(&self, args: &Args, yaml: &mut Yaml) {
         yaml.entry(0, "compose", self.file.display().to_string());
         yaml.optional(0, "only", args.options.only.services.clone());
-        let clients = Commands { lines: args.client_lines().collect(), directory: parent_directory(&self.file) };
+        let clients = Commands {
+            lines: args.client_lines().map(str::to_owned).collect(),
+            directory: parent_directory(&self.file),
+        };
         yaml.optional(0, "path", clients.search_path());
+        let mut secrets = self.inputs.declarations(clients.directory);
+        // The project masks the other secrets of its `.env` itself.
+        secrets.retain(|_, secret| secret.checksum.is_some());
+        yaml.entries(0, "secrets", &to_value(&secrets));
         self.add_test(args, 0, yaml);
         yaml.section(0, "services");
         for node in &self.nodes {
@@ -150,12 +199,18 @@ impl Cluster {
         }
     }
 
-    fn add_procfile(&self, launch: &Launch, args: &Args, yaml: &mut Yaml) {
-        let starts = self.nodes.iter().filter_map(|node| Some((node, node.start.as_ref()?.command.as_str())));
-        let others = args.client_lines().chain(args.setup.iter().map(String::as_str));
-        let lines = starts.clone().map(|(_, line)| line).chain(others).collect();
-        let commands = Commands { lines, directory: &launch.directory };
-        let (project, libraries, mut env) = (commands.project(), commands.libraries(), launch.procfile.env.clone());
+    /// Adds what the machines get of this one: files, programs and variables. Returns the variables.
+    fn add_host(&self, launch: &Launch, args: &Args, yaml: &mut Yaml) -> BTreeMap<String, String> {
+        let lines = || self.lines().chain(args.client_lines()).chain(args.setup.iter().map(String::as_str));
+        let with = |variables: &BTreeMap<String, String>| Commands {
+            lines: lines().map(|line| StoreInputs::expand(line, variables)).collect(),
+            directory: &launch.directory,
+        };
+        let commands = with(self.inputs.variables());
+        let (project, libraries) = (commands.project(), commands.libraries());
+        let mut env = self.inputs.variables_in(&project);
+        let (seen, home) = (with(&env), host::home_in(&env));
+        let mounts = home.as_deref().map(|home| seen.entries_of(home)).unwrap_or_default();
         if commands.lines.iter().any(|line| line.contains("python") || line.contains(".py")) {
             // A power failure would tear the compiled modules, which is no fault of the store.
             env.entry("PYTHONDONTWRITEBYTECODE".to_owned()).or_insert("1".to_owned());
@@ -163,24 +218,34 @@ impl Cluster {
         if !libraries.is_empty() {
             env.entry("LD_LIBRARY_PATH".to_owned()).or_insert(Vec::from_iter(libraries.clone()).join(":"));
         }
+        yaml.entry(1, "project", project_path(&project));
+        yaml.optional(1, "project_file", within(&project, &self.file));
+        yaml.optional(1, "working_dir", within(&project, &launch.directory));
+        yaml.optional(1, "path", commands.search_path());
+        let is_unmounted = |path: &String| !mounts.iter().any(|mount| Path::new(path).starts_with(mount));
+        let read_only = seen.outside_files().into_iter().chain(libraries).filter(is_unmounted);
+        yaml.optional(1, "read_only", read_only.collect::<Value>());
+        yaml.optional(1, "mounts", mounts.iter().map(|it| json!({ "source": it, "target": it })).collect::<Value>());
+        yaml.optional(1, "directories", home.into_iter().filter(is_unmounted).collect::<Value>());
+        yaml.optional(1, "env", json!(env));
+        yaml.entries(1, "secrets", &to_value(&self.inputs.declarations(&project)));
+        env
+    }
+
+    fn add_procfile(&self, launch: &Launch, args: &Args, yaml: &mut Yaml) {
+        let starts = self.nodes.iter().filter_map(|node| Some((node, node.start.as_ref()?.command.as_str())));
         let names = self.nodes.iter().map(|node| node.name.as_str()).chain(self.has_ports().then_some("client"));
         yaml.entry(0, "protocol", PROTOCOL);
         yaml.entry(0, "nodes", names.map(|name| (name, 1)).collect::<Value>());
         yaml.section(0, "params");
         yaml.entry(1, "containers", true);
         yaml.entry(1, "network_mode", "host");
-        yaml.entry(1, "project", project_path(&project));
-        yaml.optional(1, "project_file", within(&project, &self.file));
-        yaml.optional(1, "working_dir", within(&project, &launch.directory));
-        yaml.optional(1, "path", commands.search_path());
-        yaml.optional(1, "read_only", commands.outside_files().into_iter().chain(libraries).collect::<Value>());
-        yaml.optional(1, "env", json!(env));
-        yaml.optional(1, "secrets", Procfile::load(&self.file, &project).ok().map(|it| it.secrets));
+        let env = self.add_host(launch, args, yaml);
         self.add_test(args, 1, yaml);
         yaml.section(0, "params_of");
         for (place, (node, line)) in starts.enumerate() {
             yaml.section(1, &node.name);
-            yaml.entry(2, "command", command(&self.conceal(line)));
+            yaml.entry(2, "command", command(self.inputs.conceal(line)));
             if let Some(port) = node.variable {
                 let own: BTreeMap<_, _> =
                     env.clone().into_iter().chain([("PORT".to_owned(), port.to_string())]).collect();

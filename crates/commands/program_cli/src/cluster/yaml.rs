@@ -46,6 +46,13 @@ impl Yaml {
         self.0 += &format!("{}{}: {}\n", "  ".repeat(depth), string(key), flow(&value.into()));
     }
 
+    /// Adds a mapping with a line for each entry, unless it is empty.
+    pub(super) fn entries(&mut self, depth: usize, key: &str, mapping: &Value) {
+        let Some(entries) = mapping.as_object().filter(|entries| !entries.is_empty()) else { return };
+        self.section(depth, key);
+        entries.iter().for_each(|(key, value)| self.entry(depth + 1, key, value.clone()));
+    }
+
     /// Adds an item of a list.
     pub(super) fn item(&mut self, depth: usize, value: &Value) {
         self.0 += &format!("{}- {}\n", "  ".repeat(depth), flow(value));

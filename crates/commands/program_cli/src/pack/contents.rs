@@ -187,6 +187,11 @@ impl Contents {
         self.entries.retain(|place, entry| {
             let Entry::File(path) = entry else { return true };
             let source = sources.get(path.as_path());
+            // No program needs the Procfile, and a replay takes its secrets from the environment too.
+            if source.is_some_and(|(_, secret)| matches!(secret.from, SecretSource::Procfile(_))) && !with_secrets {
+                *entry = Entry::Blank(path.clone());
+                return true;
+            }
             if Some(&*path) == compose_file.as_ref() || (source.is_none() && !has_secret(path, &values)) {
                 return true;
             }

@@ -2,13 +2,14 @@
 
 use std::path::Path;
 
+use seedstorm_application::secrets::Declarations;
 use seedstorm_application::settings::ComposeOrigin;
 use seedstorm_application::spec::PROTOCOL;
 use seedstorm_application::stored::{add_project, find_project, include_files};
 use seedstorm_base::atomic_file::parent_directory;
 use seedstorm_base::json;
 use seedstorm_campaign::formats::{is_yaml, parse_yaml};
-use seedstorm_kernel::scenario::{Document, ScenarioError};
+use seedstorm_kernel::scenario::{Document, ScenarioError, parse_settings};
 use serde_json::Value;
 
 use super::translation::{
@@ -58,6 +59,31 @@ fn load_as_written(own: Option<Document>, path: &Path, only: &[String]) -> Resul
     }
     let (files, mut settings) = named_project(&own, path)?;
     settings.extend(selecting(only));
+    let secrets = settings.remove("secrets");
     let (document, translation) = translated(path, &files, &settings, Some(&own))?;
-    without_errors(document, &translation, Some(&own))
+    let mut document = without_errors(document, &translation, Some(&own))?;
+    if let Some(secrets) = secrets {
+        add_secrets(document.value_mut(), &secrets).map_err(|error| vec![own.add_place(error)])?;
+        let in_scenario = |error: ScenarioError| {
+            own.add_place(ScenarioError { path: error.path.trim_start_matches("params.").to_owned(), ..error })
+        };
+        read_secrets(document.value()).map_err(|all| all.into_iter().map(in_scenario).collect::<Vec<_>>())?;
+    }
+    Ok(document)
+}
+
+/// Adds the secrets that a scenario declares for its own settings to those of its Compose project.
+fn add_secrets(translated: &mut Value, stated: &Value) -> Result<(), ScenarioError> {
+    for (name, secret) in parse_settings::<Declarations>(stated, "secrets")? {
+        let known = &mut translated["params"]["secrets"][&name];
+        match (known["checksum"].as_str(), &secret.checksum) {
+            (Some(other), Some(own)) if other != own && known["from"] != json::to_value(&secret.from) => {
+                let message = "the Compose project has another secret with this name; rename one of them";
+                return Err(ScenarioError::new(format!("secrets.{name}"), message));
+            }
+            (Some(_), _) => {}
+            (None, _) => *known = json::to_value(&secret),
+        }
+    }
+    Ok(())
 }

@@ -118,12 +118,20 @@ fn answer(op: &Op, said: &[Said]) -> Result<Answer, Failed> {
 }
 
 pub(super) async fn ask(line: &mut Line, op: &Op) -> Result<Answer, Failed> {
-    answer(op, &[follow(line, command_for(op)).await?])
+    answer(op, &[follow(line, None, command_for(op)).await?])
 }
 
-/// Sends a command, and follows `MOVED`.
-pub(super) async fn follow(line: &mut Line, command: String) -> Result<Said, Failed> {
+/// Sends a command, and follows `MOVED`. A new connection gets the command `login` first; if that is refused, its error
+/// is the answer.
+pub(super) async fn follow(line: &mut Line, login: Option<String>, command: String) -> Result<Said, Failed> {
     loop {
+        if line.is_new
+            && login.is_some()
+            && let refusal @ Said::Error(_) =
+                exchange(line, login.as_slice()).await.map_err(Failed::harmless)?.swap_remove(0)
+        {
+            return Ok(refusal);
+        }
         let said = exchange(line, std::slice::from_ref(&command)).await?.swap_remove(0);
         let Some((host, port)) = moved_to(&said) else { return Ok(said) };
         line.keep();

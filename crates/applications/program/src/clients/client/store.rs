@@ -3,6 +3,7 @@
 
 mod answers;
 mod channel;
+mod login;
 mod processes;
 mod warm_up;
 

@@ -7,6 +7,7 @@ use std::pin::pin;
 use std::rc::Rc;
 use std::task::Poll;
 
+use base64::prelude::{BASE64_STANDARD, Engine};
 use seedstorm_application::secrets::Secrets;
 use seedstorm_application::settings::{NetworkMode, RequestKind, StoreRequests, command_words};
 use seedstorm_application::spec::Service;
@@ -93,15 +94,18 @@ fn text_of(said: Said) -> String {
     }
 }
 
-/// The headers that `curl` would send with a request. A body in JSON gets that type.
-fn headers<'a>(request: &'a str, server: &Endpoint) -> BTreeMap<String, String> {
+/// The headers that `curl` would send with a request, and those of the user. A body in JSON gets that type.
+fn headers<'a>(request: &'a str, server: &Endpoint, stated: &StoreRequests) -> BTreeMap<String, String> {
     let after_word = |text: &'a str| text.split_once(' ').map(|(_, rest)| rest.trim_start());
     let body = after_word(request).and_then(after_word);
     let is_json = |body: &str| serde_json::from_str::<serde_json::Value>(body).is_ok();
     let kind = body.map(|body| if is_json(body) { "application/json" } else { "application/x-www-form-urlencoded" });
     let usual = [("Host", format!("{}:{}", server.host, server.port)), ("Accept", "*/*".to_owned())];
     let all = usual.into_iter().chain(kind.map(|kind| ("Content-Type", kind.to_owned())));
-    all.map(|(name, value)| (name.to_owned(), value)).collect()
+    let account = stated.password.as_ref().map(|it| format!("{}:{it}", stated.user.as_deref().unwrap_or_default()));
+    let all = all.chain(account.map(|account| ("Authorization", format!("Basic {}", BASE64_STANDARD.encode(account)))));
+    let kept = all.filter(|(name, _)| !stated.headers.keys().any(|own| own.eq_ignore_ascii_case(name)));
+    kept.map(|(name, value)| (name.to_owned(), value)).chain(stated.headers.clone()).collect()
 }
 
 impl Channel {
@@ -176,9 +180,15 @@ impl Channel {
             Transport::Sockets(network) => {
                 let result = self.send(&self.secrets.reveal(&text), (network, server), draws.stream()).await;
                 let (why, _) = (network.errors.take().pop().map(|(_, why)| why), network.redirected.take());
+                // A statement of SQL begins with a word in capitals too.
+                let garbled = if self.requests.kind() == RequestKind::Redis {
+                    "the request went by the Redis protocol, and the connection ended without a valid answer"
+                } else {
+                    "the connection ended without a valid answer"
+                };
                 result.map_err(|failed| NoAnswer {
                     may_have_effect: failed != Failed::Busy,
-                    why: why.unwrap_or_else(|| "the connection ended without a valid answer".to_owned()),
+                    why: why.unwrap_or_else(|| garbled.to_owned()),
                 })
             }
         }
@@ -191,15 +201,23 @@ impl Channel {
         random: Stream,
     ) -> Result<Response, Failed> {
         let mut line = Line::open(network, (server.node, server.port), random)?;
+        let stated = self.secrets.reveal_in(&self.requests);
         let (status, body) = if self.requests.kind() == RequestKind::Http {
-            let response = http::exchange(&mut line, text, &headers(text, server)).await?;
+            let response = http::exchange(&mut line, text, &headers(text, server, &stated)).await?;
             (Status::Http(response.status), String::from_utf8_lossy(&response.body).into_owned())
         } else {
             let words = shlex::split(text).unwrap_or_default();
-            let said =
-                redis::follow(&mut line, redis::command(&Vec::from_iter(words.iter().map(String::as_str)))).await?;
-            line.keep();
-            (Status::Redis { is_error: matches!(said, Said::Error(_)) }, text_of(said))
+            let command = redis::command(&Vec::from_iter(words.iter().map(String::as_str)));
+            let auth =
+                |password| Vec::from_iter([Some("AUTH"), stated.user.as_deref(), Some(password)].into_iter().flatten());
+            let login = stated.password.as_deref().map(|password| redis::command(&auth(password)));
+            let said = redis::follow(&mut line, login, command).await?;
+            let is_error = matches!(said, Said::Error(_));
+            // The error of a new connection may be that of its login.
+            if !(is_error && line.is_new && stated.password.is_some()) {
+                line.keep();
+            }
+            (Status::Redis { is_error }, text_of(said))
         };
         Ok(Response { server: line.server(), status, body })
     }

@@ -9,6 +9,7 @@ use seedstorm_base::time::Span;
 
 use super::answers::{Examples, Response};
 use super::channel::{Channel, Draws, Request};
+use super::login;
 
 /// The key that is written again and again, one that is never written, and two that are written once.
 pub(super) const KEY: &str = "try1";
@@ -49,10 +50,13 @@ struct WarmUp<'a> {
     words: u32,
     /// The recent requests with their answers.
     exchanges: Vec<String>,
+    /// What to do about an answer that has asked for credentials.
+    login: Option<&'static str>,
 }
 
 pub(super) async fn learn(channel: &Channel, draws: Draws) -> Result<Knowledge, WarmUpFailure> {
-    let mut warm_up = WarmUp { channel, draws, known: Knowledge::default(), words: 0, exchanges: Vec::new() };
+    let mut warm_up =
+        WarmUp { channel, draws, known: Knowledge::default(), words: 0, exchanges: Vec::new(), login: None };
     let writer = warm_up.await_writer().await?;
     warm_up.learn_writes(writer).await;
     warm_up.learn_reads().await?;
@@ -73,7 +77,7 @@ impl WarmUp<'_> {
         WarmUpFailure {
             setting: format!("client.requests.{field}"),
             summary,
-            remedy: "check the request, the ports, and whether the store needs a setup command",
+            remedy: self.login.unwrap_or("check the request, the ports, and whether the store needs a setup command"),
             exchanges: std::mem::take(&mut self.exchanges),
         }
     }
@@ -86,6 +90,7 @@ impl WarmUp<'_> {
         if result.as_ref().is_ok_and(Response::may_acknowledge) {
             self.known.slowest = self.known.slowest.max(Span(channel.now.get() - began));
         }
+        self.login = self.login.or_else(|| result.as_ref().ok().and_then(|it| login::remedy(it.status, &it.body)));
         result.ok()
     }
 
