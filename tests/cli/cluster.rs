@@ -4,9 +4,10 @@
 
 mod bad_input;
 mod files;
+mod logins;
+mod machines;
 mod verdicts;
 pub(crate) mod wrong_results;
-mod machines;
 
 use serde_json::json;
 

@@ -22,7 +22,11 @@ fn a_store_whose_errors_have_the_status_200_holds_without_a_warning() {
     let Some(lab) = with_replicas("codes") else { return };
     let said = one_seed(&lab, "--failover 2s");
     let learned = r#"a write gets `HTTP 200 {"code": 200, "data": "stored"}`"#;
-    assert_says(&said, 0, &[learned, "without node0 or node1 or node2: the others go on", "; served without each node"]);
+    assert_says(
+        &said,
+        0,
+        &[learned, "without node0 or node1 or node2: the others go on", "; served without each node"],
+    );
     assert!(!said.out.contains("warning"), "{}", said.out);
     assert!(!run(&lab, "cluster --ports 7000,7001,7002 --print", &HTTP).out.contains("rehearsal"));
 }

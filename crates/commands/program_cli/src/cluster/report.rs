@@ -109,7 +109,7 @@ pub(crate) fn advice(finding: &Finding, scenario: &ScenarioResults) -> Option<&'
             "the nodes are not connected: in the trial run, two of them never got each other's writes; check how they join",
         );
     }
-    if finding.shape.kind == FailureKind::Liveness && store.kills_all && has_cold_starts(finding.first.seed) {
+    if finding.shape.fault == FailureKind::Liveness && store.kills_all && has_cold_starts(finding.first.seed) {
         return Some(
             "this seed restarts all nodes together; if the store needs an operator after that, use `--no-cold-starts` \
              (in a scenario, add `cold_start` to `exempt`)",

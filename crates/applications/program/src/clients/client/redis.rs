@@ -14,11 +14,11 @@ const PATIENCE: u32 = 1000;
 const DEPTH: u32 = 4;
 
 /// How the errors begin with which Redis refuses a command before it runs it. A proxy reports a timeout or a lost
-/// connection with `ERR`, and the command may still run then.
-const NO_EFFECT: [&str; 18] = [
+/// connection with `ERR`, and the command may still run then. Stores that replicate with Raft answer `CLUSTERDOWN` or
+/// `TRYAGAIN` when they lose their leader, also for a write that is committed later.
+const NO_EFFECT: [&str; 16] = [
     "ASK ",
     "BUSY ",
-    "CLUSTERDOWN ",
     "CROSSSLOT ",
     "DENIED ",
     "ERR max number of clients",
@@ -33,7 +33,6 @@ const NO_EFFECT: [&str; 18] = [
     "NOREPLICAS ",
     "OOM ",
     "READONLY ",
-    "TRYAGAIN ",
 ];
 
 fn failure(error: &str) -> Failed {
@@ -119,12 +118,20 @@ fn answer(op: &Op, said: &[Said]) -> Result<Answer, Failed> {
 }
 
 pub(super) async fn ask(line: &mut Line, op: &Op) -> Result<Answer, Failed> {
-    answer(op, &[follow(line, command_for(op)).await?])
+    answer(op, &[follow(line, None, command_for(op)).await?])
 }
 
-/// Sends a command, and follows `MOVED`.
-pub(super) async fn follow(line: &mut Line, command: String) -> Result<Said, Failed> {
+/// Sends a command, and follows `MOVED`. A new connection gets the command `login` first; if that is refused, its error
+/// is the answer.
+pub(super) async fn follow(line: &mut Line, login: Option<String>, command: String) -> Result<Said, Failed> {
     loop {
+        if line.is_new
+            && login.is_some()
+            && let refusal @ Said::Error(_) =
+                exchange(line, login.as_slice()).await.map_err(Failed::harmless)?.swap_remove(0)
+        {
+            return Ok(refusal);
+        }
         let said = exchange(line, std::slice::from_ref(&command)).await?.swap_remove(0);
         let Some((host, port)) = moved_to(&said) else { return Ok(said) };
         line.keep();
@@ -164,7 +171,8 @@ pub(super) async fn ask_primary(sentinel: &mut Line, replicas: u32, op: &Op) -> 
     let wait = command(&["WAIT", &replicas.to_string(), &PATIENCE.to_string()]);
     let commands = [command(&["MULTI"]), command_for(op), command(&["INCR", "operations"]), command(&["EXEC"]), wait];
     match &exchange(&mut line, &commands).await?[..] {
-        [.., Said::Error(error), _] => Err(failure(error)),
+        // If `MULTI` was refused, the operation may have run by itself.
+        [Said::Status(_), .., Said::Error(error), _] | [_, Said::Error(error), ..] => Err(failure(error)),
         [.., Said::List(said), Said::Number(confirmed)] if *confirmed >= replicas.into() => {
             answer(op, said).inspect(|_| line.keep())
         }

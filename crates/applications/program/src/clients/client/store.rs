@@ -3,6 +3,7 @@
 
 mod answers;
 mod channel;
+mod login;
 mod operation;
 mod probe;
 mod processes;

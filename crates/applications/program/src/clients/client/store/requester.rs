@@ -7,6 +7,7 @@ use seedstorm_base::time::Span;
 
 use super::answers::{Response, values_in};
 use super::channel::{Draws, Request};
+use super::login;
 use super::state::Store;
 
 /// How long a write may take to become visible, in a store whose reads can be stale.
@@ -33,14 +34,14 @@ pub(super) struct Requester<'a> {
     pub(super) exchanges: RefCell<Vec<String>>,
     /// The longest time that a successful request has taken.
     pub(super) slowest: Cell<Span>,
-    /// The last response with the status of an error.
-    pub(super) last_error: RefCell<Option<Response>>,
+    /// What to do about an answer that has asked for credentials.
+    pub(super) login: Cell<Option<&'static str>>,
 }
 
 impl<'a> Requester<'a> {
     pub(super) fn new(store: &'a Store, draws: Draws) -> Self {
-        let (samples, exchanges, slowest, last_error) = Default::default();
-        Self { store, draws, samples, exchanges, slowest, last_error }
+        let (samples, exchanges, slowest, login) = Default::default();
+        Self { store, draws, samples, exchanges, slowest, login }
     }
 
     pub(super) fn add(&self, sample: Sample) {
@@ -56,14 +57,12 @@ impl<'a> Requester<'a> {
         if self.exchanges.borrow().len() < KEPT {
             self.exchanges.borrow_mut().push(format!("{name}: {text} => {}", channel.show_result(&result)));
         }
-        match &result {
-            Ok(response) if response.is_success() => {
-                self.slowest.set(self.slowest.get().max(Span(self.store.now() - began)))
-            }
-            Ok(response) => _ = self.last_error.replace(Some(response.clone())),
-            Err(_) => {}
+        let response = result.ok()?;
+        if response.is_success() {
+            self.slowest.set(self.slowest.get().max(Span(self.store.now() - began)));
         }
-        result.ok()
+        self.login.set(self.login.get().or_else(|| login::remedy(response.status, &response.body)));
+        Some(response)
     }
 
     /// Sends a write. Returns `None` if its answer has the status of an error, or if there is none.

@@ -35,7 +35,10 @@ impl Requester<'_> {
         WarmUpFailure {
             setting: format!("client.requests.{field}"),
             summary,
-            remedy: "check the request, the ports, and whether the store needs a setup command",
+            remedy: self
+                .login
+                .get()
+                .unwrap_or("check the request, the ports, and whether the store needs a setup command"),
             exchanges: self.exchanges.take(),
         }
     }
