@@ -201,6 +201,7 @@ fn output_of(lab: &Sandbox, program: &str, arguments: &[&str]) -> String {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn drawn_secrets_are_in_no_output_and_a_replay_asks_for_the_typed_ones() {
     for draws in (0..scaled(4)).map(Draws) {
         let Some(lab) = with_store("stale").filter(|_| require("python3")) else { return };
