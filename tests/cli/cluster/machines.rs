@@ -107,7 +107,7 @@ fn a_node_may_listen_at_the_loopback_address_of_ipv6() {
     let line = format!("cluster --ports 7000 {SHORT} {ONE_SEED}");
     assert_says(&run(&lab, &line, &HTTP), 0, &["HOLDS"]);
     let commands = ["--put", "./store ask {port} SET {key} {value}", "--get", "./store ask {port} GET {key}"];
-    assert_says(&run(&lab, &line, &commands), 2, &["a listens on port 7000 at ::1"]);
+    assert_says(&run(&lab, &line, &commands), 2, &["a listens only at [::1]:7000"]);
 }
 
 #[test]

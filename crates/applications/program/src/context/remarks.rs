@@ -62,7 +62,7 @@ impl Remarks {
     pub(crate) fn obstacle(&self) -> Option<String> {
         self.0.iter().find_map(|(_, host, remark)| match remark {
             Remark::OnlyIpv6(port) => Some(format!(
-                "{host} listens on port {port} at ::1, so a command must name that address instead of 127.0.0.1 or \
+                "{host} listens only at [::1]:{port}, so a command must name that address instead of 127.0.0.1 or \
                  {{host}}"
             )),
             _ => None,

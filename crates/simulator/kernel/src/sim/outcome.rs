@@ -201,7 +201,9 @@ impl Failure {
     /// Whether this is the same failure of the same run. Another version may describe its evidence in other words.
     #[must_use]
     pub fn is_same(&self, other: &Self) -> bool {
-        (&self.property, self.kind, self.at) == (&other.property, other.kind, other.at)
+        // Real time decides when a leak of memory is noticed.
+        let may_move = || matches!(FailureCause::of(&self.evidence), FailureCause::EndlessLoop { .. });
+        (&self.property, self.kind) == (&other.property, other.kind) && (self.at == other.at || may_move())
     }
 
     /// This failure with its evidence [in current words](in_current_words), to compare it with a stored one.
