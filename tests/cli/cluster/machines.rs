@@ -181,9 +181,11 @@ for count, _ in enumerate(sys.stdin):
 "#;
     lab.write("client.py", client);
     for (every, code, verdict) in [(50, 5, "only 2 of 100 operations succeeded"), (5, 0, "HOLDS")] {
+        let program = format!("/usr/bin/python3 client.py {every}");
         let scenario = json!({
-            "seedstorm": 1, "protocol": "program", "nodes": { "client": 1, "server": 1 }, "run_for": "2s", "settle": "0s",
-            "params": { "command": "sleep 999", "client": { "program": format!("/usr/bin/python3 client.py {every}") } },
+            "seedstorm": 1, "protocol": "program", "nodes": { "client": 1, "server": 1 },
+            "run_for": "2s", "settle": "0s",
+            "params": { "command": "sleep 999", "client": { "program": program } },
             "workload": { "clients": 1, "ops": 100, "attempts": 1, "model": "register", "operations": { "read": {} } },
         });
         lab.write("scenario.json", &scenario.to_string());
