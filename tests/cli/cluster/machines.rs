@@ -107,7 +107,7 @@ fn a_node_may_listen_at_the_loopback_address_of_ipv6() {
     let line = format!("cluster --ports 7000 {SHORT} {ONE_SEED}");
     assert_says(&run(&lab, &line, &HTTP), 0, &["HOLDS"]);
     let commands = ["--put", "./store ask {port} SET {key} {value}", "--get", "./store ask {port} GET {key}"];
-    assert_says(&run(&lab, &line, &commands), 2, &["a listens on port 7000 at ::1"]);
+    assert_says(&run(&lab, &line, &commands), 2, &["a listens only at [::1]:7000"]);
 }
 
 #[test]
@@ -181,9 +181,11 @@ for count, _ in enumerate(sys.stdin):
 "#;
     lab.write("client.py", client);
     for (every, code, verdict) in [(50, 5, "only 2 of 100 operations succeeded"), (5, 0, "HOLDS")] {
+        let program = format!("/usr/bin/python3 client.py {every}");
         let scenario = json!({
-            "seedstorm": 1, "protocol": "program", "nodes": { "client": 1, "server": 1 }, "run_for": "2s", "settle": "0s",
-            "params": { "command": "sleep 999", "client": { "program": format!("/usr/bin/python3 client.py {every}") } },
+            "seedstorm": 1, "protocol": "program", "nodes": { "client": 1, "server": 1 },
+            "run_for": "2s", "settle": "0s",
+            "params": { "command": "sleep 999", "client": { "program": program } },
             "workload": { "clients": 1, "ops": 100, "attempts": 1, "model": "register", "operations": { "read": {} } },
         });
         lab.write("scenario.json", &scenario.to_string());
