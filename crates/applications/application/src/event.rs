@@ -83,7 +83,7 @@ pub enum StoreOrder {
 pub struct Recovery {
     /// What it has yet to do.
     pub awaited: Option<Awaited>,
-    /// The server that has taken a write, once nothing else is awaited.
+    /// The server that has taken the first write.
     pub writer: Option<NodeId>,
     /// Whether clients need the run to go on for their last reads.
     pub is_reading: bool,

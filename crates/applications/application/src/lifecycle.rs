@@ -337,6 +337,9 @@ impl Lifecycle {
                 self.services.ports.on_change(now, node, &[]);
                 self.faults.forget_pauses(node);
                 self.check_end_of_tests();
+                if !matches!(event, WorldEvent::Crash { .. }) {
+                    self.tell_store(now, |store, agenda| store.on_stop(node, agenda));
+                }
             }
             WorldEvent::Phase(Phase::Liveness) if self.stage != Stage::Done => {
                 self.agenda.healed = Some(now);

@@ -53,8 +53,9 @@ pub(super) struct StoreTest {
     /// How many faults have taken effect.
     faults: u32,
     has_last_cut: bool,
-    /// The nodes that must recover after the faults.
-    core: NodeSet,
+    /// When the time for the recovery is up, and the servers that have stopped for good, such as on a damaged file.
+    deadline: Option<Time>,
+    exempt: Vec<NodeId>,
     /// How far the store has recovered, as each node of clients sees it.
     recoveries: BTreeMap<NodeId, Recovery>,
     /// How often each form of answer was not recognised, with an example.
@@ -81,7 +82,8 @@ impl StoreTest {
                 probing: None,
                 faults: 0,
                 has_last_cut: plan.entry_rng("last cut").stream().below(LAST_CUT_EVERY) == 0,
-                core: NodeSet::new(),
+                deadline: None,
+                exempt: Vec::new(),
                 recoveries: BTreeMap::new(),
                 unrecognised: BTreeMap::new(),
                 behind: BTreeMap::new(),
@@ -143,6 +145,7 @@ impl StoreTest {
             }
             self.probe(Probing::Step, StoreOrder::Rehearse(step), agenda);
         }
+        self.excuse_lack_of_service(agenda);
     }
 
     /// Another fault during the cut, or a cut that is shorter than the promised time, excuses the store.
@@ -187,11 +190,29 @@ impl StoreTest {
 
     /// The faults have stopped, and the nodes of the `core` must recover `within` this time.
     pub(super) fn on_heal(&mut self, core: &NodeSet, within: Span, agenda: &mut Agenda) {
-        self.core = core.clone();
-        let exempt: Vec<NodeId> = self.servers().into_iter().filter(|&node| !core.contains(node)).collect();
-        for &client in &self.clients {
-            exempt.iter().for_each(|&node| agenda.order(client, Order::Store(StoreOrder::Exempt(node))));
-            agenda.order(client, Order::Store(StoreOrder::Recover(within)));
+        self.deadline = Some(agenda.now + within);
+        self.servers().into_iter().filter(|&node| !core.contains(node)).for_each(|node| self.on_stop(node, agenda));
+        self.clients.iter().for_each(|&client| agenda.order(client, Order::Store(StoreOrder::Recover(within))));
+    }
+
+    /// A node has stopped for good.
+    pub(super) fn on_stop(&mut self, node: NodeId, agenda: &mut Agenda) {
+        if self.deadline.is_some() && self.servers().contains(&node) {
+            self.exempt.push(node);
+            self.clients.iter().for_each(|&client| agenda.order(client, Order::Store(StoreOrder::Exempt(node))));
+        }
+    }
+
+    /// A store need not serve without a server, so it gets only a warning. That must come before the kernel's verdict.
+    fn excuse_lack_of_service(&mut self, agenda: &mut Agenda) {
+        let is_down = self.recoveries.values().any(|recovery| recovery.writer.is_none());
+        let deadline = self.deadline.filter(|_| is_down && !self.exempt.is_empty());
+        if deadline.is_some_and(|deadline| agenda.has_come(Time(deadline.0 - 1))) {
+            let names: Vec<&str> = self.exempt.iter().map(|&node| self.name(node)).collect();
+            let names = names.join(" and ");
+            self.notes
+                .push(format!("the last reads were not made: nothing was served after {names} had stopped for good"));
+            agenda.actions.push(Action::Finish);
         }
     }
 
@@ -202,7 +223,7 @@ impl StoreTest {
 
     /// The store has recovered, and the clients have made their last reads.
     pub(super) fn on_recovery(&mut self, agenda: &mut Agenda) {
-        let is_whole = self.application.layout.nodes().all(|node| self.core.contains(node));
+        let is_whole = self.exempt.is_empty();
         let rehearsal = self.rehearsal().filter(|it| it.serves_without_each() && is_whole && self.has_last_cut);
         let writer = self.recoveries.values().find_map(|recovery| recovery.writer);
         let Some((limit, node)) = rehearsal.map(Rehearsal::recovery_time).zip(writer) else { return };

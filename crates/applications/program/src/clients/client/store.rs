@@ -83,6 +83,7 @@ async fn follow_recovery(requester: &Requester<'_>, recovery: &RefCell<Recovery>
     let service: Task<'_, _> = Box::pin(requester.await_service(&places, writes));
     let (writer, _) = tasks::first([service, Box::pin(show_answers)]).await;
     store.last_writer.set(Some(writer));
+    recovery.borrow_mut().writer = Some(store.channel.servers[writer].node);
     if let Some(key) = writes.applied_key().filter(|_| store.known.get().is_some_and(|known| known.all_read)) {
         let on_round = |left: &[usize]| {
             let names: Vec<&str> = left.iter().map(|&place| store.name(place)).collect();
@@ -90,8 +91,7 @@ async fn follow_recovery(requester: &Requester<'_>, recovery: &RefCell<Recovery>
         };
         requester.await_readers(places.clone(), &key, on_round).await;
     }
-    let mut recovery = recovery.borrow_mut();
-    (recovery.awaited, recovery.writer) = (None, Some(store.channel.servers[writer].node));
+    recovery.borrow_mut().awaited = None;
 }
 
 impl StoreClients {

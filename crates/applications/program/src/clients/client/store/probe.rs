@@ -147,7 +147,8 @@ impl Requester<'_> {
         while !places.is_empty() {
             on_round(&places);
             let mut have_answered = tasks::all(places.iter().map(answers)).await.into_iter();
-            places.retain(|_| have_answered.next() != Some(true));
+            places
+                .retain(|&place| have_answered.next() != Some(true) && !self.store.standings.borrow()[place].is_exempt);
             if !places.is_empty() {
                 self.pause(began).await;
             }
