@@ -97,10 +97,11 @@ impl Answers {
         }
     }
 
-    /// What a read has returned, if it has the form of one that returns a value.
+    /// What a read has returned, if it has the form of one that returns a value. An answer that differs from that for a
+    /// missing key only in a number has not.
     #[must_use]
     pub fn found(&self, answer: &Answer) -> Option<Found> {
-        self.found.value_in(answer)
+        self.found.value_in(answer).filter(|_| self.missing.fit(answer) == Fit::Not)
     }
 
     /// Whether this answer says that a key has no value.

@@ -67,7 +67,13 @@ impl Requester<'_> {
         self.sample_write(&key, 0, place).await.or(second).or(Some(created))
     }
 
-    /// Only a server that returns a value can show how a missing key differs from an error.
+    /// Only a server that returns values can show how a missing key differs from an error.
+    async fn sample_unwritten(&self, place: usize) -> Option<Answer> {
+        let (response, answer) = self.get(&self.store.new_key(), place, PATIENCE).await?;
+        self.add(Sample::Unwritten { answer: answer.clone(), is_specific: response.is_specific() });
+        Some(answer)
+    }
+
     async fn sample_reads(&self, writes: &[Write], place: usize) -> Reads {
         let (mut reads, mut without_value) = (Reads::default(), Vec::new());
         for Write { key, value, .. } in writes.iter().flat_map(|write| [write; REPEATS]) {
@@ -82,11 +88,10 @@ impl Requester<'_> {
             }
         }
         let mut unwritten = Vec::new();
-        for key in [(); REPEATS + 1].map(|()| self.store.new_key()).iter().filter(|_| !reads.returned.is_empty()) {
-            let Some((response, answer)) = self.get(key, place, PATIENCE).await else { break };
+        for _ in (0..REPEATS).take_while(|_| !reads.returned.is_empty()) {
+            let Some(answer) = self.sample_unwritten(place).await else { break };
             reads.has_unwritten_value |= !values_in(&answer).is_empty();
             unwritten.push(answer.outline());
-            self.add(Sample::Unwritten { answer, is_specific: response.is_specific() });
         }
         for (key, answer) in without_value.into_iter().filter(|(key, _)| !reads.returned.contains(*key)) {
             if unwritten.contains(&answer.outline()) {
@@ -178,6 +183,10 @@ impl Requester<'_> {
     /// sign that a request is wrong.
     pub(super) async fn survey(&self, writer: usize, is_first: bool) -> (Survey, Option<WarmUpFailure>) {
         let (store, places) = (self.store, self.store.places_from(0));
+        // The answer may have the time, or the index of the last write.
+        if store.standings.borrow()[writer].returns_values {
+            self.sample_unwritten(writer).await;
+        }
         // The last server may still be joining.
         store.channel.sleep(REPLICATION).await;
         self.exchanges.take();
