@@ -98,6 +98,9 @@ const WITHOUT_CASE: &[(&str, &str)] = &[
     ("write the reproducer with `run --out`", "it needs a directory that even root cannot write to"),
     ("no reproducer was written", "it needs a directory that even root cannot write to"),
     ("not a reproducer; run it with `seedstorm run`", "`replay` and `shrink` have a longer error in its place"),
+    ("write a scenario with `new {name}", NEEDS_OWN_PROGRAM),
+    ("so they crash only with --set", NEEDS_OWN_PROGRAM),
+    ("prints it for you to edit", NEEDS_OWN_PROGRAM),
     ("this is a Procfile", NEEDS_PROGRAMS),
     ("this is a workflow", NEEDS_PROGRAMS),
     ("give a fault or a setting and its values", NEEDS_PROGRAMS),
@@ -105,6 +108,7 @@ const WITHOUT_CASE: &[(&str, &str)] = &[
 ];
 
 const NO_ERROR: &str = "it is other text in a file that also has errors";
+const NEEDS_OWN_PROGRAM: &str = "only a program with protocols of its own gives this advice";
 const NEEDS_PROGRAMS: &str = "the advice runs installed programs";
 
 /// How many pieces of advice are for installed programs and images, by where they are. They need such programs, and
@@ -113,14 +117,13 @@ const FOR_PROGRAMS: &[(&str, usize)] = &[
     ("applications/", 10),
     ("linux/", 4),
     ("traffic/", 2),
-    ("commands/program_cli/src/sweep", 1),
+    ("commands/program_cli/src/sweep", 2),
     ("commands/program_cli/src/cluster", 3),
     ("commands/diagnosis/src/crashes", 1),
     ("commands/program_cli/src/maelstrom", 1),
     ("commands/program_cli/src/pack", 1),
     ("commands/program_cli/src/test", 2),
     ("commands/diagnosis/src/visit", 7),
-    ("commands/cli/src/sweep/application", 1),
 ];
 
 /// The options of other programs that messages name.

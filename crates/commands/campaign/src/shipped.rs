@@ -67,11 +67,17 @@ fn protocols() -> impl Iterator<Item = &'static Protocol> {
     PROTOCOLS.lock().unwrap_or_else(PoisonError::into_inner).clone().into_iter()
 }
 
-/// Whether the scenarios of this protocol are generated. It may then share its name with a built-in protocol, but not
-/// its settings.
+/// Whether the scenarios of this protocol are generated, so that the program has none of the built-in ones for it.
 #[must_use]
 pub fn is_generated(protocol: &str) -> bool {
     protocols().any(|known| known.name == protocol && !known.generated.is_empty())
+}
+
+/// Whether a protocol can only be the user's own, even if it has the name of a built-in one. A program may have built-in
+/// protocols without their scenarios, and Raft has a feature of its own.
+#[must_use]
+pub fn is_own(protocol: &str) -> bool {
+    !cfg!(feature = "protocols") && protocol != "raft" && is_generated(protocol)
 }
 
 /// Whether `list questions` shows anything in this program.

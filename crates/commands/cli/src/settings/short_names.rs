@@ -46,7 +46,7 @@ const DETECTORS: [(&str, &str, &[&str]); 5] = [
 
 /// The built-in protocol of a scenario, or an empty name.
 fn protocol(scenario: &Value) -> &str {
-    scenario["protocol"].as_str().filter(|name| !shipped::is_generated(name)).unwrap_or_default()
+    scenario["protocol"].as_str().filter(|name| !shipped::is_own(name)).unwrap_or_default()
 }
 
 /// The paths of the settings that a short name stands for in this scenario. There are none for any other name.

@@ -71,7 +71,7 @@ pub(super) fn scenario(protocol: &str) -> Result<Value, ScenarioError> {
 
 /// Whether a protocol is the built-in two- or three-phase commit.
 pub(crate) fn is_commit(protocol: &str) -> bool {
-    ["two_phase", "three_phase"].contains(&protocol) && !shipped::is_generated(protocol)
+    ["two_phase", "three_phase"].contains(&protocol) && !shipped::is_own(protocol)
 }
 
 /// What the axes of a sweep need of all its scenarios.
@@ -138,7 +138,7 @@ fn fit(scenario: &mut Value, needs: &Needs<'_>) -> Vec<String> {
     let rates = [PlainFault::Crashes.path(), "faults.kill.every", "faults.crash", "faults.kill", "faults"];
     let states_rate = changes.iter().any(|(name, _)| rates.contains(&settings::path_of(name)));
     // A failure detector trades its mistakes against its detection time, which needs crashes whatever else goes wrong.
-    let is_detector = scenario["protocol"] == "heartbeat" && !shipped::is_generated("heartbeat");
+    let is_detector = scenario["protocol"] == "heartbeat" && !shipped::is_own("heartbeat");
     let needs_crashes = is_detector || !changes.iter().any(|(name, _)| is_fault(name));
     let gets_crashes = !states_rate && (has_repair || needs.crashes && needs_crashes);
     let mut notes = Vec::new();

@@ -103,7 +103,6 @@ impl Limit {
 }
 
 /// An invariant, an assertion, a test or a route, with its one status.
-#[cfg_attr(not(feature = "junit"), expect(dead_code, reason = "only JUnit has some of the fields"))]
 pub struct Check<'a> {
     pub name: String,
     /// The entries with this subject are about it.
