@@ -103,7 +103,7 @@ pub(super) fn set(scenario: &mut Value, name: &str, value: &Value) -> Result<Opt
     if paths.is_empty() {
         return Err(format!(
             "{name}: the protocol {0} has none; `list protocols --protocol {0}` shows its settings",
-            protocol(scenario)
+            scenario["protocol"].as_str().unwrap_or_default()
         ));
     }
     for path in &paths {
