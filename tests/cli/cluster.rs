@@ -118,7 +118,7 @@ fn compare_and_set_is_checked() {
 }
 
 #[test]
-fn a_store_that_refuses_large_values_gets_a_warning() {
+fn a_store_that_refuses_large_values_gets_a_note() {
     let Some(lab) = with_store("small") else { return };
     assert_says(&cluster(&lab, ONE_SEED, &HTTP), 0, &["put of 1 kB", "the value is too large"]);
 }

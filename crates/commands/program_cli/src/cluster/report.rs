@@ -45,6 +45,10 @@ pub(crate) fn limits(scenario: &ScenarioResults) -> Vec<Limit> {
     ];
     let untried: Vec<&str> = untried.into_iter().filter_map(|(is_untried, what)| is_untried.then_some(what)).collect();
     let mut limits: Vec<Limit> = warnings(store).into_iter().map(|text| Limit::warning("warning", text)).collect();
+    let refusal = store.rehearsal.as_ref().and_then(|rehearsal| rehearsal.refusal_of_large_value.as_ref());
+    let small_values =
+        |refusal| format!("a put of 1 kB could not be read back, so clients wrote only small values: {refusal}");
+    limits.extend(refusal.map(|refusal| Limit::note("note", small_values(refusal))));
     limits.extend([Limit::note("not tried", untried.join(", ")), Limit::note("advice", SMALL_LOG)]);
     limits
 }

@@ -179,10 +179,7 @@ impl StoreClients {
         let channel = &self.store.channel;
         // A follower that serves nothing is no surprise in a store whose followers never do.
         let all_read = self.store.known.get().is_some_and(|known| known.all_read);
-        if let Some(refusal) = self.store.known.get().and_then(|known| known.refusal_of_large_value.as_ref()) {
-            let error = || Err(format!("put of 1 kB, so clients wrote only small values: {refusal}"));
-            records.by_operation.entry("large put").or_insert_with(error);
-        }
+
         for Asked { place, is_read, result } in self.store.results.take() {
             let server: (NodeId, &str) = (channel.servers[place].node, &channel.servers[place].name);
             records.add(server, is_read && all_read, result);
