@@ -113,8 +113,8 @@ impl StoreTest {
         agenda.order(self.clients[0], Order::Store(order));
     }
 
-    /// Cuts a server off from all other machines. A command may follow a redirect to it unseen, so with `from_commands`,
-    /// clients that are commands cannot reach it either.
+    /// Cuts a server off from all other machines. A command may follow a redirect to it unseen, so with
+    /// `from_commands`, clients that are commands cannot reach it either.
     fn cut(&self, node: NodeId, from_commands: bool, agenda: &mut Agenda) {
         let requests = self.application.shared_settings().store_requests();
         let mut cuts: Vec<Cut> = isolation(&self.application, node).into();

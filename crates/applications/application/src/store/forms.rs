@@ -1,7 +1,7 @@
 //! Compares the answers of a store by their form.
 //!
-//! `{"ok": true, "index": 17}` has two places, `/ok` and `/index`. A text has a place for each word, also within JSON. A
-//! form is a status, a set of places, and the contents seen at each place. Once a place has had two contents, and the
+//! `{"ok": true, "index": 17}` has two places, `/ok` and `/index`. A text has a place for each word, also within JSON.
+//! A form is a status, a set of places, and the contents seen at each place. Once a place has had two contents, and the
 //! second has a digit, it varies: it accepts any positive number or id. So terms and indexes vary, but words do not.
 
 use std::collections::{BTreeMap, BTreeSet};

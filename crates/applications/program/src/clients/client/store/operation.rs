@@ -13,8 +13,8 @@ use super::answers::{Response, key_word, values_in};
 use super::channel::{Draws, NoAnswer, Request, Transport};
 use super::state::{Asked, Store};
 
-/// One in this many clients waits for as long as the workload allows, until the faults stop. A deposed leader may answer
-/// wrongly only when it hears from the others again.
+/// One in this many clients waits for as long as the workload allows, until the faults stop. A deposed leader may
+/// answer wrongly only when it hears from the others again.
 const PATIENT_EVERY: u32 = 3;
 const FOR_EVER: Span = Span::secs(3_600);
 /// How long a client waits before it reads a key again about which the servers disagree.
@@ -205,7 +205,8 @@ impl Operation<'_> {
         places
     }
 
-    /// After the faults, the server that accepts writes is believed if no other answers, whatever the form of its answer.
+    /// After the faults, the server that accepts writes is believed if no other answers, whatever the form of its
+    /// answer.
     async fn read(&self, key: &str) -> Reply {
         let mut of_writer = None;
         for place in self.places() {
