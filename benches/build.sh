@@ -11,8 +11,8 @@
 #   gates       the instructions that the installed program executes in `gate`, for raft, paxos and ring
 #   etcd        the processor time that the installed program needs for a gate of etcd
 #   report      the processor time that the installed program needs for a run and its HTML report
-#   tutorial    the first debug build of the Rust tutorial's crate with charts, as each side's tutorial sets it up; and
-#               as `same-profile`, with the profile of the current tutorial on both sides
+#   tutorial    the first debug build of the Rust tutorial's crate with charts, as each side's tutorial sets it up
+#   profile     the same, with the profile of the current tutorial on both sides
 #
 # These are measured by default, and the following only if they are named:
 #
@@ -29,7 +29,7 @@
 # Times are processor seconds (user and system). Both sides are built in copies, so the checkout and its target
 # directory do not change; uncommitted changes are included. The baseline's results are kept for the rest of the day in
 # ~/.cache/seedstorm, and --baseline-only measures nothing else. The speed of a shared machine can drift by a third, so
-# `first`, `tests`, `install`, `etcd`, `report`, `tutorial` and `turmoil` always measure both sides, at the same time.
+# the rows that begin with an empty target directory, `etcd` and `report` always measure both sides, at the same time.
 # shellcheck disable=SC2317 # Functions are passed to others by name.
 set -euo pipefail
 
@@ -39,13 +39,13 @@ while [ $# -gt 0 ]; do
   case $1 in
     --baseline) baseline=${2:?--baseline needs a commit} && shift ;;
     --baseline-only) sides=(baseline) ;;
-    first | install | supervisor | tests | gates | etcd | report | tutorial) rows+=("$1") ;;
+    first | install | supervisor | tests | gates | etcd | report | tutorial | profile) rows+=("$1") ;;
     again | protocol | history | kernel | cluster | own | docs | turmoil) rows+=("$1") ;;
     *) echo "$1 is not a row; the top of benches/build.sh lists them" >&2 && exit 2 ;;
   esac
   shift
 done
-[ ${#rows[@]} -gt 0 ] || rows=(first tests install supervisor gates etcd report tutorial)
+[ ${#rows[@]} -gt 0 ] || rows=(first tests install supervisor gates etcd report tutorial profile)
 # No other row may touch the target directory between `first` and `tests`.
 if [[ " ${rows[*]} " == *" tests "* ]]; then
   mapfile -t rows < <(printf '%s\n' first tests "${rows[@]}" | awk '!seen[$0]++')
@@ -229,10 +229,8 @@ measure() {
     kernel) unit_tests kernel sim/network.rs sim ;;
     cluster) quietly cargo build --locked && edit cluster/nodes.rs && seconds cargo build --locked ;;
     own) own ;;
-    tutorial)
-      first_build tutorial "$side"
-      row=same-profile first_build tutorial current
-      ;;
+    tutorial) first_build tutorial "$side" ;;
+    profile) first_build tutorial current ;;
     turmoil)
       if [ "$side" = current ]; then
         first_build tutorial current | sed p
@@ -261,7 +259,7 @@ for row in "${rows[@]}"; do
   fi
   for side in "${sides[@]}"; do
     result=${results[$side]}/$row log=${results[$side]}/$row.log
-    if [[ $row =~ ^(first|tests|install|etcd|report|tutorial|turmoil)$ ]]; then
+    if [[ $row =~ ^(first|tests|install|etcd|report|tutorial|profile|turmoil)$ ]]; then
       record &
       running+=($!)
     elif [ ! -s "$result" ]; then
