@@ -73,8 +73,8 @@ pub fn is_generated(protocol: &str) -> bool {
     protocols().any(|known| known.name == protocol && !known.generated.is_empty())
 }
 
-/// Whether a protocol can only be the user's own, even if it has the name of a built-in one. A program may have built-in
-/// protocols without their scenarios, and Raft has a feature of its own.
+/// Whether a protocol can only be the user's own, even if it has the name of a built-in one. A program may have
+/// built-in protocols without their scenarios, and Raft has a feature of its own.
 #[must_use]
 pub fn is_own(protocol: &str) -> bool {
     !cfg!(feature = "protocols") && protocol != "raft" && is_generated(protocol)
