@@ -48,7 +48,11 @@ impl Run {
                 match action {
                     Action::Instruct(node) => self.take_orders(due, node),
                     Action::Violate(violation) | Action::GiveUp(violation) => self.violation = Some(violation),
-                    Action::EndFaults | Action::Heal | Action::HealAfterActiveFaults | Action::Finish => {}
+                    Action::EndFaults
+                    | Action::Cut(_)
+                    | Action::Heal
+                    | Action::HealAfterActiveFaults
+                    | Action::Finish => {}
                 }
             }
         }
@@ -69,6 +73,7 @@ impl Run {
                 Order::ReportTests | Order::FollowTests => "report tests",
                 Order::SplitTests | Order::WatchOpenings | Order::RouteLoopback | Order::WatchSqlite => continue,
                 Order::Restart => "restart",
+                Order::Store(_) => unreachable!("these applications have no store"),
                 Order::Freeze => "freeze",
                 Order::Thaw => "thaw",
                 Order::Kill(_) => "kill",

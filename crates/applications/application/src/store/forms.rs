@@ -78,6 +78,9 @@ impl Found {
 /// The texts of an answer by their JSON paths. An answer that is no JSON has one text, with the empty path.
 type Texts = BTreeMap<String, Option<String>>;
 
+/// The words of each of those texts.
+type Words = BTreeMap<String, Vec<String>>;
+
 fn add_texts(path: String, json: &Value, texts: &mut Texts) {
     match json {
         Value::Object(members) if !members.is_empty() => {
@@ -219,7 +222,7 @@ impl ValuePlace {
 }
 
 /// The words of an answer by their paths, and what it has at the place of the value, which is not among the words.
-fn split(mut texts: Texts, place: Option<&ValuePlace>) -> Option<(BTreeMap<String, Vec<String>>, Option<String>)> {
+fn split(mut texts: Texts, place: Option<&ValuePlace>) -> Option<(Words, Option<String>)> {
     let mut value = match place {
         Some(ValuePlace { path, word: None }) => texts.remove(path)?,
         _ => None,
@@ -242,7 +245,7 @@ struct Form {
 }
 
 impl Form {
-    fn has_places_of(&self, words: &BTreeMap<String, Vec<String>>) -> bool {
+    fn has_places_of(&self, words: &Words) -> bool {
         self.places.iter().map(|(path, all)| (path, all.len())).eq(words.iter().map(|(path, all)| (path, all.len())))
     }
 

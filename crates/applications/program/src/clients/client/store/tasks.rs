@@ -6,7 +6,7 @@ use std::task::Poll;
 
 /// The results of all these futures, in their order.
 pub(super) async fn all<F: Future>(futures: impl IntoIterator<Item = F>) -> Vec<F::Output> {
-    let mut tasks: Vec<(Pin<Box<F>>, Option<F::Output>)> = futures.into_iter().map(|it| (Box::pin(it), None)).collect();
+    let mut tasks: Vec<_> = futures.into_iter().map(|it| (Box::pin(it), None)).collect();
     poll_fn(|context| {
         for (future, result) in tasks.iter_mut().filter(|(_, result)| result.is_none()) {
             if let Poll::Ready(output) = future.as_mut().poll(context) {
