@@ -109,7 +109,7 @@ fn a_value_that_nobody_wrote_is_a_violation() {
 fn an_unrecognised_answer_is_shown_and_accuses_nobody() {
     let Some(lab) = with_replicas("renames first-only") else { return };
     let more = "--promise durable";
-    assert_says(&one_seed(&lab, more), 0, &["were not recognised", "`HTTP 200 kept` from node0"]);
+    assert_says(&one_seed(&lab, more), 0, &["were not recognised", "`HTTP 200 kept` from node"]);
     let said = one_seed(&lab, &format!("{more} --acknowledged ^200 --missing ^404"));
     assert!(said.code == 0 && !said.out.contains("not recognised"), "{}{}", said.out, said.err);
     assert_says(&one_seed(&lab, "--missing ^410"), 2, &["--missing", "no answer for an unwritten key matched"]);

@@ -3,7 +3,7 @@
 use std::cell::{Cell, RefCell};
 
 use seedstorm_application::event::StoreEvent;
-use seedstorm_application::store::{Probe, Sample, Step};
+use seedstorm_application::store::{Probe, Rehearsal, Sample, Step, Survey};
 use seedstorm_base::time::Span;
 
 use super::answers::values_in;
@@ -18,6 +18,8 @@ const LANES: usize = 4;
 /// How long a cut of the rehearsal lasts at least, and how long it waits for the answers of the cut-off server.
 const SHORTEST_CUT: Span = Span::secs(5);
 const ANSWER_WHEN_CUT_OFF: Span = Span::secs(10);
+/// How many surveys are made at most after a cut.
+const SURVEYS: u32 = 3;
 /// How long clients wait before they try a server again.
 const PAUSES: [Span; 2] = [Span::ms(100), Span::secs(1)];
 
@@ -175,6 +177,21 @@ impl Requester<'_> {
         tasks::all([Box::pin(write) as Task<'_, ()>, Box::pin(read)]).await;
     }
 
+    /// Waits for service, and surveys the store. A server that returns may cause an election, which spoils a survey.
+    async fn survey_after_cut(&self, known: &Rehearsal, old: &str) -> Option<Survey> {
+        let (all, time, mut last) = (self.store.places_from(0), known.recovery_time(), None);
+        for _ in 0..SURVEYS {
+            let (writer, _) = self.within(time, self.await_service(&all, &Writes::default())).await?;
+            let expects_all =
+                known.all_read && self.within(time, self.await_readers(all.clone(), old, |_| ())).await.is_some();
+            let survey = last.insert(self.survey(writer, false).await.0);
+            if !survey.readers.is_empty() && (survey.all_read || !expects_all) {
+                break;
+            }
+        }
+        last
+    }
+
     /// The part of the clients in one step of the rehearsal, from the cut until they have surveyed the store again.
     pub(super) async fn rehearse(&self, cut: usize, step: Step) {
         let (store, of_others, of_cut_off) = (self.store, &Writes::default(), &Writes::default());
@@ -197,14 +214,11 @@ impl Requester<'_> {
         store.report(StoreEvent::CutMayEnd);
 
         let Some(known) = store.known.get() else { return };
-        let (time, after) = (known.recovery_time(), &Writes::default());
-        let Some((writer, _)) = self.within(time, self.await_service(&all, after)).await else {
+        let refusals = self.samples.take();
+        let Some(mut survey) = self.survey_after_cut(known, &old).await else {
             return store.report(StoreEvent::Rehearsed { survey: None, has_lost_writes: false });
         };
-        if known.all_read {
-            self.within(time, self.await_readers(all.clone(), &old, |_| ())).await;
-        }
-        let (mut survey, _) = self.survey(writer, false).await;
+        survey.samples.extend(refusals);
         let is_readable =
             async |write: &Write| self.read_back(&write.key, &write.value, &all, PATIENCE).await.is_some();
         let mut has_lost_writes = false;

@@ -59,12 +59,14 @@ impl Requester<'_> {
         Some(write)
     }
 
-    /// Creates two keys through one server, and overwrites the second. Returns the last write that took effect.
+    /// Creates two keys through one server, and overwrites the second twice. The values differ in length, because the
+    /// answers may state that. Returns the last write that took effect.
     async fn sample_writes(&self, place: usize) -> Option<Write> {
-        let created = self.sample_write(&self.store.new_key(), 0, place).await?;
-        let key = self.store.new_key();
-        let second = self.sample_write(&key, 0, place).await;
-        self.sample_write(&key, 0, place).await.or(second).or(Some(created))
+        let (mut last, key) = (self.sample_write(&self.store.new_key(), 0, place).await?, self.store.new_key());
+        for length in [12, 0, 16] {
+            last = self.sample_write(&key, length, place).await.unwrap_or(last);
+        }
+        Some(last)
     }
 
     /// Only a server that returns values can show how a missing key differs from an error.
