@@ -11,6 +11,9 @@
 //   never-joins  Node 2 refuses everything.
 //   no-rejoin    After a restart, node 2 refuses everything.
 //   alone        No node talks to the others.
+//   sharded      Each key is served only while one particular node can be reached.
+//   truncates    A long value is cut off, and acknowledged.
+//   bad-takeover With `primary`: node 1 crashes when it takes over.
 //   local-reads  A read comes from the node's own copy, which nothing repairs.
 //   garbles      After a restart, a node answers with question marks.
 //   primary      Node 0 takes all writes, and does not wait for the others. After 8 s without it, node 1 takes over.
@@ -84,10 +87,13 @@ static int carry_out(Entry *entry, const char *value) {
   for (int node = 0; node < me && has("first-only"); node++)
     if (ask(node, &(Entry){0})) return 503;
   if (refuses() || (value && has("primary") && primary != me)) return 503;
+  int owner = atoi(entry->key + 1) % 3;
+  if (has("sharded") && owner != me && !ask(owner, &(Entry){0})) return 503;
   int is_local = has("primary") || (!value && has("local-reads"));
   if (is_local) keep(entry, 1);
   else if (!majority(entry)) return 503;
   if (value) entry->version++, strcpy(entry->value, value);
+  if (has("truncates")) entry->value[100] = 0;
   if (value && is_local) entry->is_local = !(ask((me + 1) % 3, entry) | ask((me + 2) % 3, entry)), keep(entry, 1);
   if (!is_local && !majority(entry)) return 503;
   return entry->version ? 200 : 404;
@@ -122,6 +128,7 @@ static void *watch(void *unused) {
     Entry entry = {.key = "primary"};
     if (ask(1 - me, &entry)) heard = time(NULL);
     if (me == 1 && time(NULL) - heard >= 8) entry.version = 1, keep(&entry, 1);
+    if (entry.version && has("bad-takeover")) abort();
     primary = entry.version;
   }
   sleep(10);

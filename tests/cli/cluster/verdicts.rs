@@ -122,3 +122,21 @@ fn a_refusal_that_looks_like_an_acknowledgement_needs_an_option() {
     assert_says(&one_seed(&lab, ""), 2, &["--put", "got the answer `200 503`", "--acknowledged REGEX"]);
     assert_says(&one_seed(&lab, r"--acknowledged ^200.(\d\d?|[1-4]\d\d)$"), 0, &["HOLDS"]);
 }
+
+#[test]
+fn a_shard_that_is_not_served_is_no_failover() {
+    let Some(lab) = with_replicas("sharded") else { return };
+    assert_says(&one_seed(&lab, "--failover 2s"), 3, &["VIOLATED: failover"]);
+}
+
+#[test]
+fn a_crash_in_a_long_cut_of_the_rehearsal_is_repeated_by_the_first_seed() {
+    let Some(lab) = with_replicas("primary bad-takeover") else { return };
+    assert_says(&one_seed(&lab, "--promise durable"), 1, &["a node exited, crashed or hung", "SIGABRT"]);
+}
+
+#[test]
+fn a_large_value_that_is_acknowledged_and_cut_off_gets_a_warning() {
+    let Some(lab) = with_replicas("truncates") else { return };
+    assert_says(&one_seed(&lab, ""), 0, &["a put of 1 kB was acknowledged, but could not be read back"]);
+}

@@ -14,7 +14,7 @@ use seedstorm_model::fault::{FaultEntry, FaultKind, FaultPlan};
 use serde_json::{Value, json};
 
 use crate::presets::{aim, is_exposed};
-use crate::settings::{Failover, FaultLevel};
+use crate::settings::{Failover, FaultLevel, RequestKind};
 use crate::spec::{Application, COLD_START, Role, Service};
 use crate::stored;
 
@@ -60,11 +60,14 @@ pub fn has_cold_starts(seed: Seed) -> bool {
     mixture(seed.0 % MIXTURES).get("power").is_some()
 }
 
-/// The links that separate a node from all machines but those of the clients.
-pub(crate) fn isolation(application: &Application, node: NodeId) -> [Cut; 2] {
-    let others = application.services.iter().filter(|it| it.role != Role::Clients && it.node != node);
+/// The links that separate a node from all machines but those of the clients. A command may follow a redirect to it
+/// unseen, so with `from_commands`, clients that are commands cannot reach it either.
+pub(crate) fn isolation(application: &Application, node: NodeId, from_commands: bool) -> Vec<Cut> {
+    let requests = application.shared_settings().store_requests();
+    let cuts_clients = from_commands && requests.is_some_and(|requests| requests.kind() == RequestKind::Command);
+    let others = application.services.iter().filter(|it| (cuts_clients || it.role != Role::Clients) && it.node != node);
     let (alone, others): (NodeSet, NodeSet) = ([node].into_iter().collect(), others.map(|it| it.node).collect());
-    [Cut { from: alone.clone(), to: others.clone() }, Cut { from: others, to: alone }]
+    vec![Cut { from: alone.clone(), to: others.clone() }, Cut { from: others, to: alone }]
 }
 
 /// Adds the worst cut of the rehearsal, and makes the run long enough for it and for some further faults.
@@ -76,13 +79,16 @@ fn add_rehearsed_cut(scenario: &mut Scenario, application: &Application) -> Resu
     };
     let Some(server) = application.services.iter().find(|service| service.name == cut.node) else { return Ok(()) };
     // Without a failover, there is nothing to wait for, unless one is promised.
-    let delay = if cut.served.is_some() || promised.is_some() { cut.delay } else { Span::secs(1) };
-    let for_failover = cut.served.map_or(Span::ZERO, |probe| Span::ms(probe.after.0 / Span::ms(1).0 * 3 / 2));
+    let delay =
+        if cut.served.is_some() || cut.harm.is_some() || promised.is_some() { cut.delay } else { Span::secs(1) };
+    let for_harm = cut.harm.map_or(Span::ZERO, |_| cut.limit);
+    let for_failover = cut.served.map_or(for_harm, |probe| Span::ms(probe.after.0 / Span::ms(1).0 * 3 / 2));
     let lasts = SHORTEST_CUT.max(for_failover).max(promised.map_or(Span::ZERO, |time| time + Span::secs(1)));
     let boot = scenario.boot.map_or(Span::ZERO, |boot| boot.lasts);
     let (at, half) = (boot + delay, Span((scenario.run_for - boot).0 / 2));
     scenario.run_for = scenario.run_for.max(at + lasts + half);
-    let kind = json!({ "partition": { "links": { "cut": isolation(application, server.node) } } });
+    let links = isolation(application, server.node, cut.breaks(promised));
+    let kind = json!({ "partition": { "links": { "cut": links } } });
     let entry = json!({ "id": REHEARSED_CUT, "at": at, "lasts": lasts, "kind": kind });
     scenario.faults.timeline.push(parse_settings(&entry, "faults")?);
     Ok(())
@@ -175,7 +181,8 @@ fn spare_clients(plan: &mut FaultPlan, application: &Application) {
     let clients: NodeSet =
         application.services.iter().filter(|it| it.role == Role::Clients).map(|it| it.node).collect();
     plan.timeline.retain_mut(|entry| {
-        let Some(links) = entry.kind.links_mut().filter(|links| !links.cut.is_empty()) else { return true };
+        let is_drawn = entry.id != REHEARSED_CUT;
+        let Some(links) = entry.kind.links_mut().filter(|links| is_drawn && !links.cut.is_empty()) else { return true };
         for cut in &mut links.cut {
             (cut.from, cut.to) = (cut.from.without(&clients), cut.to.without(&clients));
         }

@@ -6,7 +6,7 @@ mod rehearsal;
 
 pub use answers::{Answers, Sample};
 pub use forms::{Answer, Found, Status, VALUE};
-pub use rehearsal::{Cut, Probe, Rehearsal, Step, StepReport, Survey};
+pub use rehearsal::{Cut, Harm, Probe, Rehearsal, Step, StepReport, Survey};
 
 /// The fact that other servers have taken over during the cut with which the first mixture of faults begins.
 pub const FAILED_OVER: &str = "store_failed_over";

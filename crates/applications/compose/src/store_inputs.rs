@@ -257,7 +257,12 @@ impl Reader<'_> {
         let literals = self.literals(typed);
         for Withheld { name, value, .. } in self.inputs.withheld.iter().filter(|it| !it.is_plain) {
             let named = literals.iter().map(|it| it.range.clone()).filter(|range| text[range.clone()] == *value);
-            let elsewhere = text.match_indices(value.as_str()).filter(|_| secrets::is_distinctive(value));
+            // A short password may also be an ordinary word, but hardly after the `:` or the `>` of a user's definition.
+            let is_in_account = |start: usize| {
+                text[..start].ends_with([':', '>']) && !text[start + value.len()..].starts_with(char::is_alphanumeric)
+            };
+            let is_secret = |&(start, _): &(usize, &str)| secrets::is_distinctive(value) || is_in_account(start);
+            let elsewhere = text.match_indices(value.as_str()).filter(is_secret);
             // A command is split into words before its placeholders are filled in.
             let is_split = is_command && value.contains([' ', '\t', '\\', '\'', '"', '$', '`']);
             let stored =
@@ -277,6 +282,10 @@ impl Reader<'_> {
             let has_own_value = OF_MACHINE.contains(&name) || name == "PORT" || reference.is_assigned_in(concealed);
             let is_meant = if is_command { self.has_procfile && !has_own_value } else { reference.is_simple };
             let end = format!("the variable {name} is not set; set it in the terminal or in .env");
+            if is_command && !self.has_procfile && !has_own_value {
+                self.inputs.notes.push(format!(
+"{}: a command gets {name} only from the `environment` of the Compose file, and not from the terminal", typed.origin));
+            }
             if is_meant && !is_set && !reference.has_default && !self.inputs.notes.iter().any(|it| it.ends_with(&end)) {
                 self.inputs.notes.push(format!("{}: {end}", typed.origin));
             }

@@ -11,7 +11,6 @@ use seedstorm_base::digits::plural;
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::rng::RandomSource;
 use seedstorm_base::time::{Span, Time};
-use seedstorm_model::fault::links::Cut;
 use seedstorm_model::fault::{FaultKind, FaultPlan};
 use seedstorm_model::orchestrator::{Action, Awaited};
 use seedstorm_model::property::Evidence;
@@ -20,7 +19,7 @@ use super::Purpose;
 use super::agenda::Agenda;
 use crate::cluster_faults::{REHEARSED_CUT, isolation};
 use crate::event::{Order, Recovery, StoreEvent, StoreOrder};
-use crate::settings::{Failover, RequestKind};
+use crate::settings::Failover;
 use crate::spec::{Application, Role};
 use crate::store::{Rehearsal, Step};
 
@@ -113,15 +112,8 @@ impl StoreTest {
         agenda.order(self.clients[0], Order::Store(order));
     }
 
-    /// Cuts a server off from all other machines. A command may follow a redirect to it unseen, so with
-    /// `from_commands`, clients that are commands cannot reach it either.
     fn cut(&self, node: NodeId, from_commands: bool, agenda: &mut Agenda) {
-        let requests = self.application.shared_settings().store_requests();
-        let mut cuts: Vec<Cut> = isolation(&self.application, node).into();
-        if from_commands && requests.is_some_and(|requests| requests.kind() == RequestKind::Command) {
-            cuts.push(Cut { from: self.clients.iter().copied().collect(), to: [node].into_iter().collect() });
-        }
-        agenda.actions.push(Action::Cut(cuts));
+        agenda.actions.push(Action::Cut(isolation(&self.application, node, from_commands)));
     }
 
     pub(super) fn on_fault(&mut self, kind: FaultKind, agenda: &mut Agenda) {

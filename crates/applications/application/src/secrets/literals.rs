@@ -113,6 +113,11 @@ fn add_words<'a>(line: &'a str, found: &mut Found<'a>) {
             found.extend(of_option(previous, word, has_cli));
         }
         found.extend(word.split_once('=').and_then(|(name, value)| of_option(name, unquoted(value), false)));
+        // The value of a short option may follow it without a space.
+        found.extend(word.strip_prefix("-u").and_then(|value| of_option("-u", unquoted(value), false)));
+        let attached = ["--header=", "-H"].iter().find_map(|option| word.strip_prefix(option)).map(unquoted);
+        let header = attached.or(["--header", "-H"].contains(&previous).then_some(word));
+        header.into_iter().for_each(|header| add_header(header, found));
         add_parameters(word, found);
         if word != typed {
             add_header(word, found);
@@ -120,6 +125,12 @@ fn add_words<'a>(line: &'a str, found: &mut Found<'a>) {
         }
         previous = word;
     }
+}
+
+/// The default in a reference to a variable, such as `${PASSWORD:-abc}`.
+fn default_of(value: &str) -> Option<&str> {
+    let rest = value.strip_prefix("${")?.strip_suffix('}')?.trim_start_matches(|char| char != '-' && is_in_name(char));
+    rest.trim_start_matches(':').strip_prefix(['-', '='])
 }
 
 /// The credentials in a text, in their order. They may overlap, and then the longest comes first.
@@ -138,6 +149,7 @@ pub fn literals_in(text: &str, syntax: Syntax) -> Vec<Literal<'_>> {
         }
         Syntax::Password => return vec![Literal { name: UNNAMED, range: 0..text.len() }],
     }
+    found.extend(found.clone().into_iter().filter_map(|(name, value)| Some((name, default_of(value)?))));
     found.retain(|(_, value)| {
         let is_filled = PLACEHOLDERS.iter().any(|it| value.contains(it)) || super::has_placeholder(value);
         value.contains(char::is_alphanumeric) && !is_filled
@@ -167,6 +179,9 @@ mod tests {
             "ctl --user root:s3cr put {key} {value}",
             "curl -H 'Authorization: Bearer s3cr' localhost",
             "curl 'http://root:s3cr@localhost/'",
+            "curl -uroot:s3cr x",
+            "curl -H X-Token:s3cr x",
+            "wget --header='X-Token: s3cr' x",
             r#"curl -d "{\"password\": \"s3cr\"}""#,
             "sh -c 'ctl -encrypt \"s3cr\"'",
         ] {
@@ -175,6 +190,8 @@ mod tests {
         for request in ["GET /{key}?access_token=s3cr&a=b", r#"POST /kv {"key": "{key}", "token": "s3cr"}"#] {
             assert_eq!(first(request, Syntax::Request), Some("s3cr"), "{request}");
         }
+        let line = "db --requirepass ${DB_PASSWORD:-s3cr}";
+        assert_eq!(&line[literals_in(line, Syntax::Command)[1].range.clone()], "s3cr");
         assert_eq!(first("Cookie: a=b; c=d", Syntax::Header), Some("a=b; c=d"));
     }
 

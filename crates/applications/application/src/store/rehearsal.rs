@@ -25,6 +25,8 @@ pub struct Survey {
     pub unconnected: Option<[String; 2]>,
     /// The requests and answers of a large write that could not be read back.
     pub refusal_of_large_value: Option<String>,
+    /// Whether that write was acknowledged all the same.
+    pub loses_large_values: bool,
     /// The longest time that a successful request has taken.
     pub slowest: Span,
 }
@@ -75,11 +77,34 @@ pub struct Cut {
     pub limit: Span,
     /// How they came to serve, if they did.
     pub served: Option<Probe>,
-    /// Whether a node died, writes vanished, or the store did not recover.
-    pub is_fatal: bool,
+    /// What has gone wrong, if anything.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub harm: Option<Harm>,
     /// The servers that answered reads before the cut, and did not after it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub absent: Vec<String>,
+}
+
+impl Cut {
+    /// Whether the others were shown not to serve in the `promised` time.
+    #[must_use]
+    pub fn breaks(&self, promised: Option<Span>) -> bool {
+        promised.is_some_and(|time| self.served.map_or(self.limit >= time, |it| it.after > time))
+    }
+}
+
+/// What a cut of the rehearsal has led to, although a correct store survives it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Harm {
+    /// The run has ended early, as when a node exits or crashes.
+    NodeFailed,
+    /// Nothing was served after the cut.
+    NoRecovery,
+    /// An acknowledged write was missing after it.
+    LostWrite,
+    /// Some servers were [absent](Cut::absent) after it.
+    NodeAbsent,
 }
 
 /// What is known about a store before its test.
@@ -105,6 +130,9 @@ pub struct Rehearsal {
     /// As in the first [`Survey`]. Clients then write only small values.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub refusal_of_large_value: Option<String>,
+    /// As in the first [`Survey`].
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub loses_large_values: bool,
     /// The longest time that a successful request has taken before any cut.
     pub slowest: Span,
     /// The cut of each server. A single server has none.
@@ -118,6 +146,7 @@ impl Rehearsal {
         let Survey { examples, writers, all_read, unconnected, refusal_of_large_value, slowest, .. } = survey.clone();
         let mut rehearsal =
             Self { examples, writers, all_read, unconnected, refusal_of_large_value, slowest, ..Self::default() };
+        rehearsal.loses_large_values = survey.loses_large_values;
         rehearsal.add(survey);
         rehearsal
     }
@@ -160,10 +189,9 @@ impl Rehearsal {
     #[must_use]
     pub fn worst_cut(&self, promised: Option<Span>) -> Option<&Cut> {
         self.cuts.iter().rev().max_by_key(|cut| {
-            let is_late = promised.is_some_and(|time| cut.served.map_or(cut.limit >= time, |it| it.after > time));
             let is_only_writer = self.writers.iter().eq([&cut.node]);
             let failover = cut.served.filter(|it| it.is_failover).map(|it| it.after);
-            (is_late, cut.is_fatal, is_only_writer, failover, cut.served.is_none())
+            (cut.breaks(promised), cut.harm.is_some(), is_only_writer, failover, cut.served.is_none())
         })
     }
 }
@@ -179,7 +207,7 @@ mod tests {
             delay: Span::ZERO,
             limit: Span::secs(limit),
             served: after.map(|after| Probe { after: Span::secs(after), is_failover: after > 0 }),
-            is_fatal: false,
+            harm: None,
             absent: Vec::new(),
         };
         Rehearsal { cuts: ["a", "b", "c"].into_iter().zip(cuts).map(cut).collect(), ..Rehearsal::default() }
@@ -192,7 +220,7 @@ mod tests {
         assert_eq!([None, Some(Span::secs(9))].map(|promised| worst(&known, promised)), ["b", "c"]);
         known.writers.insert("a".to_owned());
         assert_eq!(worst(&known, None), "a");
-        known.cuts[2].is_fatal = true;
+        known.cuts[2].harm = Some(Harm::LostWrite);
         assert_eq!(worst(&known, None), "c");
     }
 

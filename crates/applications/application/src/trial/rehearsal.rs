@@ -12,13 +12,13 @@ use super::fault_period::rounded_up;
 use crate::presets::is_exposed;
 use crate::settings::{Failover, StoreRequests};
 use crate::spec::{Application, Service};
-use crate::store::{Answer, Cut, Rehearsal, Sample, Step, Survey};
+use crate::store::{Answer, Cut, Harm, Rehearsal, Sample, Step, Survey};
 use crate::stored;
 
 /// When each server is cut off, and how long the others get.
 const SHORT_CUT: [Span; 2] = [Span::secs(1), Span::secs(5)];
-/// The same for the first server without which they have not served. Redis Sentinel never fails over before it has
-/// discovered its replicas.
+/// The same for the servers without which they have not served, until that does not help either. Redis Sentinel never
+/// fails over before it has discovered its replicas.
 const LONG_CUT: [Span; 2] = [Span::secs(15), Span::secs(90)];
 /// No step takes longer, because the clients give up before.
 const LONGEST_STEP: Span = Span::secs(3_600);
@@ -71,23 +71,31 @@ impl Rehearser<'_> {
         let lacks =
             |name: &&String| before.all_read && step.survey.as_ref().is_some_and(|it| !it.readers.contains(*name));
         let absent: Vec<String> = before.readers.iter().filter(lacks).cloned().collect();
-        let has_ended_well = outcome.is_ok_and(|outcome| outcome.violation.is_none()) && step.survey.is_some();
-        let is_fatal = !has_ended_well || step.has_lost_writes || !absent.is_empty();
+        let harms = [
+            (!outcome.is_ok_and(|outcome| outcome.violation.is_none()), Harm::NodeFailed),
+            (step.survey.is_none(), Harm::NoRecovery),
+            (step.has_lost_writes, Harm::LostWrite),
+            (!absent.is_empty(), Harm::NodeAbsent),
+        ];
+        let harm = harms.into_iter().find_map(|(has_happened, harm)| has_happened.then_some(harm));
         if let Some(survey) = step.survey {
             self.known.add(&survey);
             self.surveys.push(survey);
         }
         let delay = step.delay.unwrap_or(delay);
-        Ok(Cut { node: server.name.clone(), delay, limit, served: step.served, is_fatal, absent })
+        Ok(Cut { node: server.name.clone(), delay, limit, served: step.served, harm, absent })
     }
 
     fn cut_each(&mut self, servers: &[&Service], failover: Option<Failover>) -> Result<(), ScenarioError> {
         let exposed: Vec<&Service> = servers.iter().copied().filter(|it| is_exposed(it, "partition")).collect();
         let mut cuts = exposed.iter().map(|server| self.run(server, SHORT_CUT)).collect::<Result<Vec<_>, _>>()?;
         let limit = failover.map_or(Some(LONG_CUT[1]), Failover::time).map(|limit| limit.max(SHORT_CUT[1]));
-        let unserved = cuts.iter().position(|cut| cut.served.is_none() && !cut.is_fatal);
-        if let Some((place, limit)) = unserved.zip(limit) {
-            cuts[place] = self.run(exposed[place], [LONG_CUT[0], limit])?;
+        let unserved = cuts.iter_mut().zip(exposed).filter(|(cut, _)| cut.served.is_none() && cut.harm.is_none());
+        for ((cut, server), limit) in unserved.zip(limit.into_iter().cycle()) {
+            *cut = self.run(server, [LONG_CUT[0], limit])?;
+            if cut.served.is_none() {
+                break;
+            }
         }
         self.known.cuts = cuts;
         Ok(())

@@ -16,8 +16,8 @@ use seedstorm_cli::options::gate_options::GateOptions;
 /// the Redis protocol. Anything else is a command, in which {port} and {host} name a node. seedstorm learns the answers
 /// in the rehearsal.
 ///
-/// Lines and requests can name the variables of the terminal and of `.env`. No file that seedstorm writes has their
-/// credentials; see `seedstorm guide secrets`.
+/// Lines and requests can name the variables of the terminal and of `.env`. seedstorm stores no credential that it
+/// recognises; see `seedstorm guide secrets`.
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Args {

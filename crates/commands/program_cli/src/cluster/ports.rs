@@ -131,12 +131,16 @@ fn command_with(args: &Args, cluster: &Cluster, ports: &[u16]) -> String {
     args.user.iter().for_each(|user| option("--user", user));
     args.password.iter().for_each(|password| option("--password", password));
     args.setup.iter().for_each(|setup| option("--setup", setup));
+    args.acknowledged.iter().for_each(|pattern| option("--acknowledged", pattern));
+    args.missing.iter().for_each(|pattern| option("--missing", pattern));
+    args.failover.into_iter().for_each(|failover| option("--failover", &String::from(failover)));
     if args.promise == "durable" {
         option("--promise", &args.promise);
     }
     let flags = [
         (args.start_together, "--start-together"),
         (args.no_power_failures, "--no-power-failures"),
+        (args.no_cold_starts, "--no-cold-starts"),
         (args.no_restarts, "--no-restarts"),
     ];
     words.extend(flags.iter().filter(|(is_given, _)| *is_given).map(|(_, flag)| (*flag).to_owned()));

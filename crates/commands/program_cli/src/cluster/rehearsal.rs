@@ -1,6 +1,6 @@
 //! Says what the rehearsal of a store has shown.
 
-use seedstorm_application::store::{Cut, Probe, Rehearsal};
+use seedstorm_application::store::{Cut, Harm, Probe, Rehearsal};
 use seedstorm_application::stored;
 use seedstorm_base::rng::Seed;
 use seedstorm_base::time::Span;
@@ -31,15 +31,28 @@ fn outcome(cut: &Cut) -> String {
         Some(_) => "the others go on serving".to_owned(),
         None => format!("nothing is served for {}", cut.limit),
     };
-    if cut.is_fatal { format!("{served}, and the store is harmed") } else { served }
+    harm(cut).into_iter().fold(served, |text, harm| format!("{text}, and {harm}"))
+}
+
+/// What has gone wrong in a cut, if anything.
+pub(super) fn harm(cut: &Cut) -> Option<String> {
+    Some(match cut.harm? {
+        Harm::NodeFailed => "a node exited, crashed or hung".to_owned(),
+        Harm::NoRecovery => "the store did not recover".to_owned(),
+        Harm::LostWrite => "an acknowledged write was lost".to_owned(),
+        Harm::NodeAbsent => format!("{} did not rejoin", cut.absent.join(" and ")),
+    })
 }
 
 /// A few lines about the answers of a store, and about what happens without each of its servers.
 pub(crate) fn notes(completed: &Scenario) -> Vec<String> {
     let Some(rehearsal) = of(completed) else { return Vec::new() };
     let [write, read, missing] = rehearsal.examples.each_ref().map(|example| clipped(example, LONGEST));
-    let missing =
-        if missing.is_empty() { "a plain error, which is confirmed".to_owned() } else { format!("`{missing}`") };
+    let missing = if missing.is_empty() {
+        "only an error, so clients repeat such a read".to_owned()
+    } else {
+        format!("`{missing}`")
+    };
     let mut notes =
         vec![format!("learned answers: a write gets `{write}`, a read `{read}`, and a missing key {missing}")];
     let mut groups: Vec<(String, Vec<&str>)> = Vec::new();

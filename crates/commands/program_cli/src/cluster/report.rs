@@ -45,9 +45,9 @@ pub(crate) fn limits(scenario: &ScenarioResults) -> Vec<Limit> {
     ];
     let untried: Vec<&str> = untried.into_iter().filter_map(|(is_untried, what)| is_untried.then_some(what)).collect();
     let mut limits: Vec<Limit> = warnings(store).into_iter().map(|text| Limit::warning("warning", text)).collect();
-    let refusal = store.rehearsal.as_ref().and_then(|rehearsal| rehearsal.refusal_of_large_value.as_ref());
-    let small_values =
-        |refusal| format!("a put of 1 kB could not be read back, so clients wrote only small values: {refusal}");
+    let refusal =
+        store.rehearsal.iter().filter(|it| !it.loses_large_values).find_map(|it| it.refusal_of_large_value.as_ref());
+    let small_values = |refusal| format!("a put of 1 kB was refused, so clients wrote only small values: {refusal}");
     limits.extend(refusal.map(|refusal| Limit::note("note", small_values(refusal))));
     limits.extend([Limit::note("not tried", untried.join(", ")), Limit::note("advice", SMALL_LOG)]);
     limits
@@ -65,11 +65,13 @@ fn warnings(store: &StoreTest) -> Vec<String> {
         ));
     }
     warnings.extend(rehearsal.idle.iter().map(|node| format!("{node} served nothing, although other nodes did")));
-    for cut in rehearsal.cuts.iter().filter(|cut| !cut.absent.is_empty()) {
-        let (absent, node) = (cut.absent.join(" and "), &cut.node);
+    for cut in &rehearsal.cuts {
+        let harm = super::rehearsal::harm(cut);
+        warnings.extend(harm.map(|harm| format!("{harm} when {} was cut off in the rehearsal", cut.node)));
+    }
+    if let Some(exchanges) = rehearsal.refusal_of_large_value.as_ref().filter(|_| rehearsal.loses_large_values) {
         warnings.push(format!(
-            "{absent} did not rejoin: no read was answered there after a cut of {node} in the rehearsal"
-        ));
+"a put of 1 kB was acknowledged, but could not be read back, so clients wrote only small values: {exchanges}"));
     }
     warnings
 }

@@ -45,6 +45,8 @@ use tasks::Task;
 
 /// For how long after a late read the run goes on, so that the next one can follow.
 const NEXT_LATE_READ: Span = Span::secs(6);
+/// For how long after the time for the recovery it waits for a read that has to ask all servers again.
+const LAST_SEARCH: Span = Span::secs(30);
 
 /// The clients of a store on one node.
 pub(crate) struct StoreClients {
@@ -158,7 +160,8 @@ impl StoreClients {
     fn report_recovery(&mut self) {
         let Store { ending, channel, .. } = &*self.store;
         let has_next_read = ending.last_late_read.get().is_some_and(|at| !channel.has_come(at + NEXT_LATE_READ.0));
-        self.recovery.borrow_mut().is_reading = has_next_read || !ending.waiting.borrow().is_empty();
+        let is_in_time = || ending.deadline.get().is_none_or(|at| !channel.has_come(at + LAST_SEARCH.0));
+        self.recovery.borrow_mut().is_reading = has_next_read || !ending.waiting.borrow().is_empty() && is_in_time();
         if self.reported != *self.recovery.borrow() {
             self.reported = self.recovery.borrow().clone();
             self.store.report(StoreEvent::Recovery(self.reported.clone()));

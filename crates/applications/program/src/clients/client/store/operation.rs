@@ -11,6 +11,7 @@ use seedstorm_operations::Promise;
 
 use super::answers::{Response, key_word, values_in};
 use super::channel::{Draws, NoAnswer, Request, Transport};
+use super::requester::REPLICATION;
 use super::state::{Asked, Store};
 
 /// One in this many clients waits for as long as the workload allows, until the faults stop. A deposed leader may
@@ -81,17 +82,16 @@ impl Operation<'_> {
         self.store.results.borrow_mut().push(Asked { place, is_read, result });
     }
 
-    /// Reports an answer that has no known meaning, unless it is an error or the rehearsal has seen it refuse. Returns
-    /// whether it was reported.
-    fn report_unrecognised(&self, request: Request<'_>, response: &Response, answer: &store::Answer) -> bool {
-        let is_reported = response.is_success() && !self.known.answers.is_refusal(answer);
-        if is_reported {
-            let (channel, place) = (&self.store.channel, self.store.place_of(response).unwrap_or(0));
-            let (text, result) = (channel.show(request, place), channel.show_result(&Ok(response.clone())));
-            let example = format!("`{result}` from {} for `{text}`", self.store.name(place));
-            self.store.report(StoreEvent::Unrecognised { outline: answer.outline(), example });
-        }
-        is_reported
+    /// Whether an answer without a known meaning is neither an error, nor has refused a request in the rehearsal.
+    fn is_unrecognised(&self, response: &Response, answer: &store::Answer) -> bool {
+        response.is_success() && !self.known.answers.is_refusal(answer)
+    }
+
+    fn report_unrecognised(&self, request: Request<'_>, response: &Response, answer: &store::Answer) {
+        let (channel, place) = (&self.store.channel, self.store.place_of(response).unwrap_or(0));
+        let (text, result) = (channel.show(request, place), channel.show_result(&Ok(response.clone())));
+        let example = format!("`{result}` from {} for `{text}`", self.store.name(place));
+        self.store.report(StoreEvent::Unrecognised { outline: answer.outline(), example });
     }
 
     /// A value is sent to another server only if it has certainly not reached the previous one.
@@ -131,7 +131,7 @@ impl Operation<'_> {
     }
 
     /// The reply to a write, if the server has served it. One with an unrecognised answer counts as served if it can be
-    /// read back. It may still be lost without blame, until the faults have stopped.
+    /// read back. It may still be lost without blame, unless the faults have stopped and no server lacks it.
     async fn reply_to(&self, key: &str, write: Request<'_>, response: &Response) -> Option<Reply> {
         let (answers, answer) = (&self.known.answers, self.store.answer(response, key));
         let (recognised, value) = match write {
@@ -140,13 +140,27 @@ impl Operation<'_> {
             }
             _ => (answers.has_swapped(&answer).map(|it| if it { Answer::Swapped } else { Answer::Mismatch }), None),
         };
-        if recognised.is_some() || !self.report_unrecognised(write, response, &answer) {
+        if recognised.is_some() || !self.is_unrecognised(response, &answer) {
             return recognised.map(Reply::Answer);
         }
+        self.report_unrecognised(write, response, &answer);
         let (value, place) = (value?, self.store.place_of(response)?);
-        let read = self.store.answer(&self.ask(Request::Get { key }, place).await.ok()?, key);
-        let reply = if self.have_faults_stopped() { Reply::Answer(Answer::Done) } else { Reply::Unknown };
-        values_in(&read).contains(value).then_some(reply)
+        let read = async |place| Some(self.store.answer(&self.ask(Request::Get { key }, place).await.ok()?, key));
+        if !values_in(&read(place).await?).contains(value) {
+            return None;
+        }
+        if !self.have_faults_stopped() {
+            return Some(Reply::Unknown);
+        }
+        // A deposed leader may have the write for a moment, but it does not reach the others.
+        self.store.channel.sleep(REPLICATION).await;
+        let mut is_everywhere = values_in(&read(place).await?).contains(value);
+        for other in self.store.places_from(0) {
+            let returns_values = self.store.standings.borrow()[other].returns_values;
+            is_everywhere &=
+                !(returns_values && read(other).await.is_some_and(|it| self.store.is_missing(self.known, &it)));
+        }
+        Some(if is_everywhere { Reply::Answer(Answer::Done) } else { Reply::Unknown })
     }
 
     async fn reading(&self, key: &str, place: usize, response: &Response) -> Reading {
@@ -157,18 +171,23 @@ impl Operation<'_> {
         if self.store.missing.is_none() && answers.may_be_missing(&answer) {
             return if self.confirms_absence(key, place).await { Reading::Missing } else { Reading::Nothing };
         }
-        // Some stores put an error in the place of the value.
+        // Some stores put an error in the place of the value, and `curl -s` prints nothing for one without a body.
         let is_error = |found: &store::Found| {
             let is_sentence = found.text.as_ref().is_some_and(|text| text.contains(' '));
-            found.may_be_message()
-                && (!found.is_in_json || is_sentence || !response.is_success() || answers.is_refusal(&answer))
+            answer.is_empty_output()
+                || found.may_be_message() && (!found.is_in_json || is_sentence || !response.is_success())
         };
-
-        if let Some(found) = answers.found(&answer).filter(|found| !is_error(found)) {
+        let found = answers.found(&answer).filter(|found| !is_error(found));
+        // A word that a server has returned instead of a value in the rehearsal may be a refusal, or garbage.
+        let is_doubtful = found.as_ref().is_some_and(|found| found.may_be_message() && answers.is_refusal(&answer));
+        if let Some(found) = found.filter(|_| !is_doubtful) {
             self.store.standings.borrow_mut()[place].returns_values = true;
             return found.text.map_or(Reading::Missing, Reading::Value);
         }
-        let is_reported = self.report_unrecognised(Request::Get { key }, response, &answer);
+        let is_reported = is_doubtful || self.is_unrecognised(response, &answer);
+        if is_reported {
+            self.report_unrecognised(Request::Get { key }, response, &answer);
+        }
         match Vec::from_iter(values_in(&answer))[..] {
             [word] if is_reported => Reading::Unrecognised(word.to_owned()),
             _ => Reading::Nothing,

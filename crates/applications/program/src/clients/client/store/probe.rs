@@ -59,11 +59,19 @@ impl Requester<'_> {
         tasks::first::<Task<'_, _>>([Box::pin(async { Some(work.await) }) as Task<'_, _>, Box::pin(timeout)]).await
     }
 
-    /// Writes a new key through one server, and reads it back, all without any other server than those at `places`.
+    /// Writes a key through one server, and reads it back, all without any other server than those at `places`.
     /// Returns the place of the one that has taken the write.
-    async fn serves(&self, place: usize, places: &[usize], patience: Span, writes: &Writes) -> Option<usize> {
-        let write =
-            self.put(&self.store.new_key(), 0, place, patience).await.filter(|it| places.contains(&it.place))?;
+    async fn serves(
+        &self,
+        key: &str,
+        place: usize,
+        places: &[usize],
+        patience: Span,
+        writes: &Writes,
+    ) -> Option<usize> {
+        // An earlier write of this key may be overwritten, so its absence would show nothing.
+        writes.doubtful.borrow_mut().retain(|earlier| earlier.key != key);
+        let write = self.put(key, 0, place, patience).await.filter(|it| places.contains(&it.place))?;
         let answers = &self.store.known.get()?.answers;
         let may_be_applied =
             answers.acknowledges(&write.answer) || write.may_acknowledge && !answers.is_refusal(&write.answer);
@@ -86,7 +94,7 @@ impl Requester<'_> {
             self.store.channel.sleep(start).await;
             let mut is_first = start == Span::ZERO;
             loop {
-                if let Some(writer) = self.serves(place, places, patience, writes).await {
+                if let Some(writer) = self.serves(&self.store.new_key(), place, places, patience, writes).await {
                     return (writer, is_first);
                 }
                 is_first = false;
@@ -109,9 +117,9 @@ impl Requester<'_> {
         let (writer, is_at_once) = first.ok_or_else(|| store.last_answers(&others))?;
         others.sort_by_key(|&place| place != writer);
         let probe = Cell::new(Probe { after: Span(store.now() - began), is_failover: was_only_writer || !is_at_once });
-        let serves_key = async || {
+        let serves_key = async |key: &str| {
             for &place in &others {
-                if self.serves(place, &others, store.patience().max(PATIENCE), writes).await.is_some() {
+                if self.serves(key, place, &others, store.patience().max(PATIENCE), writes).await.is_some() {
                     return true;
                 }
             }
@@ -119,7 +127,8 @@ impl Requester<'_> {
         };
         let lane = async |_| {
             for _ in 0..KEYS {
-                while !serves_key().await {
+                let key = store.new_key();
+                while !serves_key(&key).await {
                     if store.now() >= began + limit.0 {
                         return false;
                     }
@@ -142,9 +151,20 @@ impl Requester<'_> {
     pub(super) async fn await_readers(&self, mut places: Vec<usize>, key: &str, on_round: impl Fn(&[usize])) {
         let (began, patience) = (self.store.now(), self.store.patience().max(PATIENCE));
         let answers = async |&place: &usize| {
-            let Some((response, answer)) = self.get(key, place, patience).await else { return false };
-            let is_missing = self.store.known.get().is_some_and(|known| self.store.is_missing(known, &answer));
-            is_missing || response.status.is_success() && !values_in(&answer).is_empty()
+            let Some(known) = self.store.known.get() else { return false };
+            // A server that is behind may lack the key. If it says that with a plain error, an old key shows that it serves.
+            for key in [key, &self.store.first_key.borrow().clone()] {
+                let Some((response, answer)) = self.get(key, place, patience).await else { break };
+                if self.store.is_missing(known, &answer)
+                    || response.status.is_success() && !values_in(&answer).is_empty()
+                {
+                    return true;
+                }
+                if !known.answers.may_be_missing(&answer) {
+                    break;
+                }
+            }
+            false
         };
         while !places.is_empty() {
             on_round(&places);

@@ -64,7 +64,8 @@ pub(super) struct Store {
     /// The place of the server to which each client sends its next write, and of the one that has accepted the last.
     pub(super) next_writers: RefCell<BTreeMap<ClientId, usize>>,
     pub(super) last_writer: Cell<Option<usize>>,
-    /// The key of the last write that was acknowledged.
+    /// The keys of the first and of the last write that was acknowledged.
+    pub(super) first_key: RefCell<String>,
     pub(super) last_key: RefCell<String>,
     /// How many keys and values were used for other requests than those of the workload.
     pub(super) own_words: Cell<u32>,
@@ -87,6 +88,7 @@ impl Store {
             words: RefCell::default(),
             next_writers: RefCell::default(),
             last_writer: Cell::default(),
+            first_key: RefCell::default(),
             last_key: RefCell::default(),
             own_words: Cell::default(),
             ending: Ending::default(),

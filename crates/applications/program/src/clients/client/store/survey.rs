@@ -200,10 +200,8 @@ impl Requester<'_> {
         }
         let refusal = || self.exchanges.take().into_iter().take(2).collect::<Vec<_>>().join("; ");
         let refusal_of_large_value = large.is_none().then(refusal);
-        if large.is_none() {
-            // A store may cut off a large value, and still acknowledge it.
-            self.samples.borrow_mut().retain(|sample| !matches!(sample, Sample::Unapplied(_)));
-        }
+        let is_unapplied = |sample: &mut Sample| matches!(sample, Sample::Unapplied(_)) && large.is_none();
+        let unapplied: Vec<Sample> = self.samples.borrow_mut().extract_if(.., is_unapplied).collect();
         let writes = tasks::all(places.iter().map(|&place| self.sample_writes(place))).await;
         let writes: Vec<Write> = writes.into_iter().chain([large]).flatten().collect();
         self.exchanges.take();
@@ -220,7 +218,11 @@ impl Requester<'_> {
         };
         let readers = places.iter().zip(&reads).filter(|(_, it)| !it.returned.is_empty());
         let readers: BTreeSet<String> = readers.map(|(&place, _)| store.name(place).to_owned()).collect();
+        let mut answers = Answers::default();
+        answers.add(&self.samples.borrow());
+        let is_acknowledged = |sample: &Sample| matches!(sample, Sample::Unapplied(it) if answers.acknowledges(it));
         let survey = Survey {
+            loses_large_values: unapplied.iter().any(is_acknowledged),
             unconnected: if is_first { self.find_unconnected(&writes, &reads).await } else { None },
             examples: self.examples(),
             samples: self.samples.take(),

@@ -72,6 +72,7 @@ impl Requester<'_> {
             standing.returns_values |= known.readers.contains(&server.name);
         }
         store.last_writer.set(Some(write.place));
+        store.first_key.replace(write.key.clone());
         store.last_key.replace(write.key);
         _ = store.known.set(known);
         Ok(survey)
