@@ -3,9 +3,9 @@
 use seedstorm_application::store::{Cut, Harm, Probe, Rehearsal};
 use seedstorm_application::stored;
 use seedstorm_base::rng::Seed;
+use seedstorm_base::shorten;
 use seedstorm_base::time::Span;
 use seedstorm_campaign::campaign::Job;
-use seedstorm_cli::report::terminal::clipped;
 use seedstorm_cli::terminal::interrupt;
 use seedstorm_kernel::activity;
 use seedstorm_kernel::scenario::Scenario;
@@ -47,7 +47,7 @@ pub(super) fn harm(cut: &Cut) -> Option<String> {
 /// A few lines about the answers of a store, and about what happens without each of its servers.
 pub(crate) fn notes(completed: &Scenario) -> Vec<String> {
     let Some(rehearsal) = of(completed) else { return Vec::new() };
-    let [write, read, missing] = rehearsal.examples.each_ref().map(|example| clipped(example, LONGEST));
+    let [write, read, missing] = rehearsal.examples.each_ref().map(|example| shorten::middle(example, LONGEST));
     let missing = if missing.is_empty() {
         "only an error, so clients repeat such a read".to_owned()
     } else {
