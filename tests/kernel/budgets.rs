@@ -100,7 +100,7 @@ fn a_retired_node_counts_for_ever_and_a_spare_never() {
 
 #[test]
 fn a_flapping_cut_counts_even_while_it_is_off() {
-    let links = Links { shape: Shape::Isolate, cut: vec![], flaps: Some(Span::ms(10)) };
+    let links = Links { shape: Shape::Isolate, cut: vec![], flaps: Some(Span::ms(10)), ..Links::default() };
     let plan = vec![
         entry("flaps", 5, 60, target(&[0]), Fault::Partition { links }),
         // Off from 15 to 25; the crash would last beyond.
@@ -205,7 +205,7 @@ fn a_disk_fault_takes_effect_when_a_sync_fails_and_overlaps_the_operations_that_
 
 #[test]
 fn a_flapping_fault_takes_effect_once() {
-    let links = Links { shape: Shape::Isolate, cut: vec![], flaps: Some(Span::ms(5)) };
+    let links = Links { shape: Shape::Isolate, cut: vec![], flaps: Some(Span::ms(5)), ..Links::default() };
     let mut traced =
         test_cluster(3, IDLE).faults([entry("flaps", 5, 60, target(&[0]), Fault::Partition { links })]).run_traced();
     assert_eq!(traced.all(RecordKind::Fault).len(), 1);

@@ -88,7 +88,7 @@ fn ratio() -> impl Strategy<Value = Ratio> {
 fn links() -> impl Strategy<Value = Links> {
     let shape = proptest::sample::select(Shape::PARTITIONS.to_vec());
     let flaps = proptest::option::weighted(0.3, (2u64..20).prop_map(Span::ms));
-    (shape, flaps).prop_map(|(shape, flaps)| Links { shape, cut: Vec::new(), flaps })
+    (shape, flaps).prop_map(|(shape, flaps)| Links { shape, cut: Vec::new(), flaps, ..Links::default() })
 }
 
 fn of_links() -> impl Strategy<Value = Fault> {

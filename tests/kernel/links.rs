@@ -42,7 +42,7 @@ fn shape(shape: Shape) -> Links {
 }
 
 fn cut(from: &[u32], to: &[u32]) -> Links {
-    Links { shape: Shape::All, cut: vec![Cut { from: set(from), to: set(to) }], flaps: None }
+    Links { shape: Shape::All, cut: vec![Cut { from: set(from), to: set(to) }], flaps: None, ..Links::default() }
 }
 
 fn partition(id: &str, at: u64, lasts: u64, links: Links) -> FaultEntry {

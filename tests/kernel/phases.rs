@@ -36,7 +36,7 @@ fn healed(plan: impl IntoIterator<Item = FaultEntry>) -> TestCluster {
 }
 
 fn cut(from: &[u32], to: &[u32]) -> Links {
-    Links { shape: Shape::All, cut: vec![Cut { from: set(from), to: set(to) }], flaps: None }
+    Links { shape: Shape::All, cut: vec![Cut { from: set(from), to: set(to) }], flaps: None, ..Links::default() }
 }
 
 fn after_heal(notes: &[u64]) -> usize {

@@ -84,7 +84,7 @@ fn a_fault_has_no_effect_if_no_node_has_the_role() {
 #[test]
 fn explicit_links_need_no_node_with_the_role() {
     let cut = vec![Cut { from: set(&[0]), to: set(&[1]) }];
-    let links = Links { shape: Shape::Isolate, cut, flaps: None };
+    let links = Links { shape: Shape::Isolate, cut, flaps: None, ..Links::default() };
     let plan = [entry("cut", 7, 20, Target::Role("king".to_owned()), Fault::Partition { links })];
     let mut traced = relay().faults(plan).run_traced();
     assert_eq!(traced.outcome.ledger.counts_mut(seedstorm::fault::FaultKind::Partition).took_effect, 1);
@@ -261,7 +261,14 @@ fn a_replay_does_not_need_suppressed_entries() {
                     60,
                     30,
                     Target::Any,
-                    Fault::Partition { links: Links { shape: Shape::Isolate, cut: vec![], flaps: Some(Span::ms(4)) } },
+                    Fault::Partition {
+                        links: Links {
+                            shape: Shape::Isolate,
+                            cut: vec![],
+                            flaps: Some(Span::ms(4)),
+                            ..Links::default()
+                        },
+                    },
                 ),
             ])
             .with(|cluster| cluster.plan.budgets.availability = Some(1))
@@ -286,7 +293,12 @@ fn a_noisy_run_with_clients_and_a_healed_core_replays_to_the_same_digest() {
                         30,
                         Target::Any,
                         Fault::Partition {
-                            links: Links { shape: Shape::Halves, cut: vec![], flaps: Some(Span::ms(7)) },
+                            links: Links {
+                                shape: Shape::Halves,
+                                cut: vec![],
+                                flaps: Some(Span::ms(7)),
+                                ..Links::default()
+                            },
                         },
                     ),
                     entry(

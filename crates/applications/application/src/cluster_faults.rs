@@ -3,6 +3,10 @@
 //! They last long enough for the other nodes to elect a leader and to accept writes. With all kinds at once, a store
 //! would hardly ever have a quorum, and a node that cannot restart would end every run. So the seeds take turns among
 //! mixtures of a few kinds. The first begins with the worst cut of the rehearsal, for as long as a failover takes.
+//! The deep bugs of consensus need several hits on a leader in a row, so some mixtures aim at it.
+
+mod aimed;
+mod mixtures;
 
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::json;
@@ -10,18 +14,20 @@ use seedstorm_base::rng::{RandomSource, RngKey, Seed};
 use seedstorm_base::time::Span;
 use seedstorm_kernel::scenario::{Scenario, ScenarioError, parse_settings};
 use seedstorm_model::fault::links::Cut;
-use seedstorm_model::fault::{FaultEntry, FaultKind, FaultPlan};
+use seedstorm_model::fault::{FaultEntry, FaultKind, FaultPlan, Target};
 use serde_json::{Value, json};
 
 use crate::presets::{aim, is_exposed};
 use crate::settings::{Failover, FaultLevel, RequestKind};
 use crate::spec::{Application, COLD_START, Role, Service};
 use crate::stored;
+pub use mixtures::Mixtures;
+use mixtures::{Mixture, RANDOM};
 
-/// How many mixtures there are.
-pub const MIXTURES: u64 = 7;
 /// In one of this many runs, partitions also cut the links of the clients.
 const CUTS_CLIENTS_EVERY: u64 = 5;
+/// In one of this many, the threads of a server are delayed.
+const JITTER_EVERY: u64 = 5;
 
 /// The id of the cut with which the first mixture begins, and the start of those of a restart of all nodes.
 pub const REHEARSED_CUT: &str = "rehearsed-cut";
@@ -29,36 +35,6 @@ const COLD_STARTS: &str = "cold-start";
 /// How long that cut lasts at least, and how long a restart of all nodes leaves them down.
 const SHORTEST_CUT: Span = Span::secs(5);
 const DOWN: Span = Span::ms(500);
-
-/// The faults of a mixture. The most productive ones come first.
-fn mixture(number: u64) -> Value {
-    let (isolate, mixed) = (&["isolate"], &["isolate", "isolate", "isolate", "one_way", "bridge", "link"]);
-    let partition = |every: &str, shapes: &[&str]| json!({ "every": every, "lasts": ["1s", "4s"], "shapes": shapes });
-    let restart = |every: &str| json!({ "every": every, "down": ["0ms", "100ms"] });
-    // Slow links widen the moments between an election and the first commit.
-    let delay = json!({ "every": "1ms", "lasts": "16s", "by": ["0ms", "40ms"], "shapes": ["all"] });
-    match number {
-        // A leader that is cut off goes on serving, and its log diverges.
-        0 => json!({ "partition": partition("100ms", isolate) }),
-        // All nodes restart while one of them is behind.
-        1 => json!({ "power": restart("4s"), "partition": partition("300ms", isolate), "delay": delay }),
-        // A node falls behind, gets a snapshot, and restarts from it.
-        2 => json!({ "crash": { "every": "300ms", "down": ["500ms", "3s"] }, "power": restart("4s") }),
-        // A leader wakes up, and does not know that it was deposed.
-        3 => json!({ "pause": { "every": "1500ms", "lasts": ["1s", "8s"] }, "partition": partition("500ms", isolate) }),
-        // What was acknowledged before its sync is lost.
-        4 => json!({ "power": { "every": "2s", "down": ["0ms", "100ms"], "unsynced": "none" } }),
-        // A node forgets its term or its vote while it is a part of a bare majority.
-        5 => json!({ "kill": restart("1s"), "partition": partition("300ms", mixed), "delay": delay }),
-        _ => json!({ "partition": partition("100ms", mixed), "delay": delay }),
-    }
-}
-
-/// Whether the mixture of this seed restarts all nodes together.
-#[must_use]
-pub fn has_cold_starts(seed: Seed) -> bool {
-    mixture(seed.0 % MIXTURES).get("power").is_some()
-}
 
 /// The links that separate a node from all machines but those of the clients. A command may follow a redirect to it
 /// unseen, so with `from_commands`, clients that are commands cannot reach it either.
@@ -123,8 +99,10 @@ pub fn narrow(scenario: &mut Scenario, seed: Seed) -> Result<bool, ScenarioError
     let servers = application.services.iter().filter(|it| it.role == Role::Server && is_exposed(it, "partition"));
     let servers: Vec<&Service> = servers.collect();
     let is_allowed = |kind| application.services.iter().any(|service| is_exposed(service, kind));
-    let aimed = |turn: u64| {
-        let Value::Object(mut kinds) = mixture((seed.0 % MIXTURES + turn) % MIXTURES) else { return None };
+    let mixtures = Mixtures::of(application.shared_settings().rehearsal.as_deref());
+    let mixture = mixtures.of_seed(seed);
+    let aimed = |mixture: Mixture| {
+        let Value::Object(mut kinds) = mixture.kinds() else { return None };
         if !is_allowed(COLD_START) {
             kinds.remove("power");
         }
@@ -139,30 +117,61 @@ pub fn narrow(scenario: &mut Scenario, seed: Seed) -> Result<bool, ScenarioError
         Some(kinds).filter(|kinds| !kinds.is_empty())
     };
     // If the servers are exempt from all kinds of a mixture, the next one takes its turn.
-    let mut kinds = (0..MIXTURES).find_map(aimed).unwrap_or_default();
+    let mut kinds = match mixture {
+        Mixture::Random(number) => (0..RANDOM).find_map(|turn| aimed(Mixture::Random((number + turn) % RANDOM))),
+        _ => aimed(mixture),
+    }
+    .unwrap_or_default();
     let mut groups: Vec<&String> = servers.iter().map(|it| &it.group).collect();
     groups.dedup();
     for spec in kinds.values_mut().filter(|spec| spec.get("shapes").is_some()) {
         spec["who"] = json!({ "group": groups });
     }
-    // Anchors are at system calls, where the faults of a busy store would begin anyway, and they cost further runs.
-    kinds.insert("anchored".to_owned(), "0%".into());
+    // Anchors need a further run, so only restarts get them, which they move to writes and to the recovery.
+    let has_restarts =
+        matches!(mixture, Mixture::Random(_)) && ["crash", "kill"].iter().any(|it| kinds.contains_key(*it));
+    kinds.insert("anchored".to_owned(), if has_restarts { "50%" } else { "0%" }.into());
+    let is_busy = seed.0 > 0 && RngKey::new(seed).fold_in_str("busy machine").stream().below(JITTER_EVERY) == 0;
+    if is_busy && servers.iter().all(|server| is_exposed(server, "jitter")) && !groups.is_empty() {
+        kinds.insert("jitter".to_owned(), json!({ "who": { "group": groups } }));
+    }
     if let Value::Object(stated) = json::to_value(&scenario.faults) {
         kinds.extend(stated);
     }
     scenario.faults = parse_settings(&Value::Object(kinds), "faults")?;
-    if seed.0.is_multiple_of(MIXTURES) {
+    aimed::add(scenario, &application, mixture, seed)?;
+    if mixture == Mixture::Random(0) {
         add_rehearsed_cut(scenario, &application)?;
     }
-    if has_cold_starts(seed) && is_allowed(COLD_START) && !is_allowed("power") {
+    if mixtures.has_cold_starts(seed) && is_allowed(COLD_START) && !is_allowed("power") {
         add_cold_starts(scenario, &application, seed)?;
     }
     Ok(true)
 }
 
+/// Refuses the faults that need a store, or commands that the scenario lacks.
+///
+/// # Errors
+/// The scenario has such a fault.
+pub fn check(scenario: &Scenario, application: &Application) -> Result<(), ScenarioError> {
+    let (settings, faults) = (application.shared_settings(), &scenario.faults);
+    if faults.includes(FaultKind::Membership) && settings.membership.is_none() {
+        let message = "the fault `membership` needs the commands `remove` and `add` under the setting `membership`";
+        return Err(ScenarioError::new("faults.timeline", message));
+    }
+    let drawn = faults.kind_specs();
+    let mut targets = faults.timeline.iter().map(|entry| &entry.who).chain(drawn.iter().map(|spec| &spec.who));
+    if targets.any(|who| matches!(who, Target::Role(_))) && !settings.has_clients(&application.layout) {
+        let message = r#"only the servers of a store with clients have roles; use {"fact": …} with a line of a log"#;
+        return Err(ScenarioError::new("faults", message));
+    }
+    Ok(())
+}
+
 /// Corrects the random partitions of a store, unless its scenario has a timeline of the user.
 pub fn correct_partitions(plan: &mut FaultPlan, scenario: &Scenario, application: &Application) {
-    let is_own = |entry: &FaultEntry| entry.id == REHEARSED_CUT || entry.id.starts_with(COLD_STARTS);
+    let is_own =
+        |entry: &FaultEntry| [REHEARSED_CUT, COLD_STARTS].iter().chain(&aimed::IDS).any(|id| entry.id.starts_with(id));
     if !scenario.faults.timeline.iter().all(is_own) {
         return;
     }
@@ -206,9 +215,9 @@ mod tests {
         let of_seed = |seed| {
             let mut scenario: Scenario = json::from_value(&stated).unwrap();
             assert!(narrow(&mut scenario, Seed(seed)).unwrap() && !narrow(&mut scenario, Seed(seed)).unwrap());
-            scenario.faults.kinds().map(|kind| kind.name()).collect()
+            scenario.faults.kinds().filter(|&kind| kind != FaultKind::Jitter).map(FaultKind::name).collect()
         };
-        (0..MIXTURES).map(of_seed).collect()
+        (0..RANDOM).map(of_seed).collect()
     }
 
     #[test]

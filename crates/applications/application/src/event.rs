@@ -9,6 +9,7 @@ use seedstorm_model::orchestrator::{AssertionKind, Awaited};
 use seedstorm_proxy::Opening;
 use seedstorm_suite::{Reason, Report, TestProgress};
 
+use crate::settings::Change;
 use crate::store::{Probe, Step, Survey};
 
 /// Identifies a command that the lifecycle has started.
@@ -23,6 +24,16 @@ pub enum Task {
     Test(usize),
     /// The same, with the hooks that report each test of a suite.
     Suite(usize),
+    /// The command that removes this server from a store, or adds it.
+    Membership(Change, NodeId),
+}
+
+impl Task {
+    /// Whether it is a test.
+    #[must_use]
+    pub const fn is_test(self) -> bool {
+        matches!(self, Self::Test(_) | Self::Suite(_))
+    }
 }
 
 /// An instruction for a machine.
@@ -72,10 +83,24 @@ pub enum StoreOrder {
         /// Whether the result counts for the verdict.
         is_counted: bool,
     },
-    /// This server need not recover, because it has stopped for good.
-    Exempt(NodeId),
+    /// What the clients may expect of this server from now on.
+    Expect(NodeId, Presence),
+    /// The clients find out whether this server serves without the others, and report [`StoreEvent::IsAlone`].
+    Examine(NodeId),
     /// The faults have stopped, and the store has this much time to recover.
     Recover(Span),
+}
+
+/// Whether a server belongs to its store.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Presence {
+    /// It does.
+    #[default]
+    Member,
+    /// It may have been removed. It need not answer, but what it answers must be right.
+    Doubtful,
+    /// It has stopped for good, or has lost its disk and not rejoined. It gets no requests.
+    Absent,
 }
 
 /// How far a store has recovered after the faults.
@@ -116,6 +141,10 @@ pub enum StoreEvent {
     },
     /// This server lacks an acknowledged write, although the time for the recovery is up.
     Lacks(NodeId),
+    /// This server has acknowledged a write.
+    Acknowledged(NodeId),
+    /// Whether the examined server has accepted a write that only it returns.
+    IsAlone(bool),
 }
 
 /// The program of a service has exited.
@@ -158,7 +187,7 @@ pub struct CommandEnd {
     pub id: CommandId,
     /// How it has ended, or `None` if it was killed by an order or together with the program of its service.
     pub exit: Option<Exit>,
-    /// The lines of its output that say why it has failed.
+    /// The lines of its output that say why it has failed, or the last line of a change of membership that has not.
     pub last_output: String,
     /// The assertion or error that has made a test fail, if its output shows one.
     pub case: Option<TestCase>,
@@ -214,6 +243,8 @@ pub enum Event {
     WarmedUp(Result<Option<Box<Survey>>, WarmUpFailure>),
     /// A report of the clients of a store.
     Store(StoreEvent),
+    /// A server has logged these words, which may mean that it has become the leader.
+    LeaderPhrase(String),
     /// A program asks for a period without faults.
     StopFaults(Span),
     /// A program pauses the faults (`true`), or lets them go on (`false`).

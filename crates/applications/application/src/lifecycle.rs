@@ -11,14 +11,18 @@
 
 mod agenda;
 mod assertions;
+mod change_rehearsal;
 mod conclusion;
 mod exits;
 mod fault_control;
 mod last_test;
+mod leadership;
 mod measuring;
+mod membership;
 mod occurrences;
 mod outages;
 mod ports;
+mod replicas;
 mod requests;
 mod selection;
 mod services;
@@ -37,12 +41,12 @@ mod warm_up;
 
 use std::rc::Rc;
 
-use seedstorm_base::ids::{NodeId, NodeSet};
+use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_model::failure::{LoopingProgram, PROGRESS};
 use seedstorm_model::fault::{FaultKind, FaultPlan};
-use seedstorm_model::orchestrator::{Action, Awaited, Transit};
+use seedstorm_model::orchestrator::{Action, Transit};
 use seedstorm_model::process::capture::PacketContent;
 use seedstorm_model::property::{Phase, WorldEvent};
 
@@ -51,10 +55,13 @@ use crate::spec::{Application, Role, StartUp};
 use crate::store::Step;
 use agenda::Agenda;
 use assertions::Reports;
+use change_rehearsal::ChangeRehearsal;
 use fault_control::FaultControl;
 use last_test::LastTest;
+use leadership::Leadership;
 use measuring::Measuring;
 pub(crate) use measuring::RECOVERS_WITHIN;
+use membership::Membership;
 pub use ports::Ports;
 use requests::Requests;
 pub(crate) use selection::DEFAULT_TIMEOUT;
@@ -121,6 +128,9 @@ pub struct Lifecycle {
     stepped: Option<Stepped>,
     warm_up: Option<WarmUp>,
     store: Option<Box<StoreTest>>,
+    leadership: Option<Box<Leadership>>,
+    membership: Option<Box<Membership>>,
+    change_rehearsal: Option<Box<ChangeRehearsal>>,
     measuring: Option<Box<Measuring>>,
     triggers: Option<Box<Triggers>>,
     last_test: LastTest,
@@ -150,6 +160,13 @@ impl Lifecycle {
             stepped: Stepped::of(&application),
             warm_up: WarmUp::of(&application),
             store: StoreTest::of(&application, plan, purpose),
+            leadership: Leadership::of(&application, plan, purpose),
+            membership: Membership::of(&application),
+            change_rehearsal: if let Purpose::Rehearsal(step) = purpose {
+                ChangeRehearsal::of(&application, step)
+            } else {
+                None
+            },
             measuring: Measuring::of(&application, purpose),
             triggers: Triggers::of(&application, plan),
             last_test: LastTest::default(),
@@ -173,7 +190,9 @@ impl Lifecycle {
                 let is_early = if self.is_orchestrated() { self.stage <= Stage::Booted } else { !self.has_had_faults };
                 let may_be_job = is_early && !self.agenda.is_trial();
                 self.show_exit_to_stepper(node, end);
-                self.services.on_exit(node, end, may_be_job, &mut self.agenda);
+                if !self.is_exit_of_change(node, end) {
+                    self.services.on_exit(node, end, may_be_job, &mut self.agenda);
+                }
                 self.requests.on_down(node);
                 self.services.ports.on_change(now, node, &[]);
                 self.faults.forget_pauses(node);
@@ -181,6 +200,7 @@ impl Lifecycle {
             Event::CommandEnded(end) => {
                 let end = &self.tests.as_if_ended(end);
                 self.services.on_command_end(node, end, now);
+                self.membership.iter_mut().for_each(|it| it.on_command_end(end, &mut self.agenda));
                 self.show_end_to_stepper(node, end);
                 if let Some(measuring) = self.measuring.as_mut().filter(|_| self.tests.is_test(end.id)) {
                     measuring.count(end);
@@ -195,7 +215,10 @@ impl Lifecycle {
                 self.agenda.report.is_set_up = true;
             }
             Event::WarmedUp(result) => self.warm_up.iter_mut().for_each(|it| it.on_result(result, &mut self.agenda)),
-            Event::Store(event) => self.store.iter_mut().for_each(|it| it.on_event(node, event, &mut self.agenda)),
+            Event::Store(event) => return self.on_store_event(node, event),
+            Event::LeaderPhrase(phrase) => {
+                return self.tell_leadership(now, |it, agenda| it.on_phrase(node, phrase, agenda));
+            }
             Event::SuiteReady(id) => self.on_suite_ready(*id),
             Event::TestProgress(progress) => {
                 self.show_progress_to_triggers(node, progress);
@@ -237,6 +260,7 @@ impl Lifecycle {
     pub fn on_packet(&mut self, now: Time, transit: &Transit) {
         self.has_connection |= traffic::shows_connection(&transit.packet);
         self.services.ports.on_packet(transit);
+        self.tell_leadership(now, |it, agenda| it.on_packet(transit, agenda));
         self.agenda.report.has_early_packets |= self.stage < Stage::Faults;
         if self.stage == Stage::Done {
             return;
@@ -322,6 +346,7 @@ impl Lifecycle {
     /// A machine has booted or gone down, or the phase of the run has changed.
     pub fn on_world_event(&mut self, now: Time, event: &WorldEvent) {
         self.requests.on_world_event(now, event);
+        self.leadership.iter_mut().for_each(|it| it.on_world_event(event));
         if !self.is_orchestrated() {
             return;
         }
@@ -333,6 +358,7 @@ impl Lifecycle {
                 self.agenda.take_orders(node);
                 self.services.on_down(node, now, !matches!(event, WorldEvent::Crash { .. }));
                 self.tests.on_down(node, now);
+                self.membership.iter_mut().for_each(|it| it.on_down(node, &mut self.agenda));
                 self.measuring.iter_mut().for_each(|it| it.meter.on_down(now, node));
                 self.services.ports.on_change(now, node, &[]);
                 self.faults.forget_pauses(node);
@@ -359,32 +385,6 @@ impl Lifecycle {
         self.measuring.iter_mut().for_each(|it| it.meter.on_fault(now, kind, lasts));
         self.tests.suite.outages.add(now, kind, lasts);
         self.tell_store(now, |store, agenda| store.on_fault(kind, agenda));
-    }
-
-    /// The faults have stopped, and the nodes of the `core` must recover `within` this time.
-    pub fn on_heal(&mut self, now: Time, core: &NodeSet, within: Span) {
-        self.tell_store(now, |store, agenda| store.on_heal(core, within, agenda));
-    }
-
-    /// What a store has yet to do after the faults.
-    #[must_use]
-    pub fn awaited(&self) -> Option<Awaited> {
-        self.store.as_ref()?.awaited()
-    }
-
-    /// The system has recovered.
-    pub fn on_recovery(&mut self, now: Time) {
-        self.tell_store(now, StoreTest::on_recovery);
-    }
-
-    fn tell_store(&mut self, now: Time, tell: impl FnOnce(&mut StoreTest, &mut Agenda)) {
-        if let Some(store) = &mut self.store {
-            self.agenda.now = now;
-            tell(store, &mut self.agenda);
-            if !self.agenda.actions.is_empty() {
-                self.agenda.wake(now);
-            }
-        }
     }
 
     /// The run of a suite ends with its tests, unless a fault has done more than to delay something.
@@ -434,8 +434,8 @@ impl Lifecycle {
             self.tests.resume_suites(faults_begin, &mut self.agenda);
         }
         self.faults.work(&mut self.agenda);
-        if let Some(store) = self.store.as_mut().filter(|_| self.stage >= Stage::Faults) {
-            store.work(&mut self.agenda);
+        if self.stage >= Stage::Faults {
+            self.work_on_store();
         }
         self.work_on_requests();
         self.work_on_measurement();

@@ -12,6 +12,7 @@ mod image;
 mod kernel;
 mod large_suite;
 mod measure;
+mod membership;
 mod network;
 mod origin;
 mod parts;
@@ -36,6 +37,7 @@ pub use image::*;
 pub use kernel::{CpuLevel, FixedResult, MachineLimits, PROCESSORS};
 pub use large_suite::{Extent, LargeSuite, TestProfile};
 pub use measure::{Conditions, ErrorTime, Load, LoadKind, LoadRoute, Measurement};
+pub use membership::{Change, MembershipCommands, REJOIN, fill_addresses};
 pub use network::*;
 pub use origin::{AfterTrial, ComposeOrigin, FromHost, Secret, SecretSource, SuiteArguments};
 #[cfg(feature = "schema")]
@@ -283,6 +285,10 @@ pub struct Settings {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "schema", schemars(with = "Option<String>"))]
     pub failover: Option<Failover>,
+    /// The commands that remove a server from such a store, and add it again. The level "cluster" and the fault
+    /// `membership` use them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub membership: Option<MembershipCommands>,
     /// What the rehearsal of such a store has shown. seedstorm sets this field itself.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "schema", schemars(with = "Option<serde_json::Map<String, serde_json::Value>>"))]

@@ -11,6 +11,7 @@ use seedstorm_model::process::ClusterLayout;
 use seedstorm_model::protocol::ParamError;
 use serde::{Deserialize, Serialize};
 
+use crate::settings::{Change, NetworkMode, fill_addresses};
 use crate::settings::{Dependency, Healthcheck, NetworkMode, Settings, Test, When};
 
 /// The name of the protocol that runs applications.
@@ -386,5 +387,19 @@ impl Application {
         let is_late = other.is_late || (condition == Dependency::Completed && other.role == Role::Test);
         self.services[waiting].is_late |= is_late;
         Ok(())
+    }
+
+    /// The name, the host and the port of a server, for the commands that change the membership.
+    #[must_use]
+    pub fn address_of(&self, node: NodeId) -> [String; 3] {
+        let Service { name, settings, .. } = self.service(node);
+        let host = if settings.network_mode == Some(NetworkMode::Host) { "127.0.0.1" } else { name };
+        [name.clone(), host.to_owned(), settings.port.to_string()]
+    }
+
+    /// The command that asks a server to remove or to add a `node`, as messages show it.
+    pub(crate) fn change_command(&self, change: Change, node: NodeId, asked: NodeId) -> String {
+        let text = self.shared_settings().membership.as_ref().map_or("", |commands| commands.of(change));
+        fill_addresses(text, &self.address_of(node), &self.address_of(asked))
     }
 }

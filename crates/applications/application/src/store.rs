@@ -2,13 +2,27 @@
 
 mod answers;
 mod forms;
+mod leader;
 mod rehearsal;
 
 pub use answers::{Answers, Sample};
 pub use forms::{Answer, Found, Status, VALUE};
-pub use rehearsal::{Cut, Harm, Probe, Rehearsal, Step, StepReport, Survey};
+pub(crate) use leader::Observation;
+pub use leader::{FOLLOWERS, LEADER, LeaderRule, Sighting, phrases_in};
+pub use rehearsal::{Cut, Harm, Probe, Rehearsal, Step, StepKind, StepReport, Survey};
 
 /// The fact that other servers have taken over during the cut with which the first mixture of faults begins.
 pub const FAILED_OVER: &str = "store_failed_over";
 /// The fact that they have served during that cut without an interruption.
 pub const SERVED_WITHOUT_NODE: &str = "store_served_without_node";
+
+/// The fact that a server has become the leader.
+pub const LEADER_ELECTED: &str = "store_leader_elected";
+/// The fact that a write was acknowledged, for the first time since then or since a partition has ended.
+pub const LEADER_SERVED: &str = "store_leader_served";
+/// The facts that the removal of a server has committed, and that it is a member again.
+pub const NODE_REMOVED: &str = "store_node_removed";
+/// See [`NODE_REMOVED`].
+pub const NODE_REJOINED: &str = "store_node_rejoined";
+/// The facts of a store for which faults can wait.
+pub const FACTS: [&str; 4] = [LEADER_ELECTED, LEADER_SERVED, NODE_REMOVED, NODE_REJOINED];

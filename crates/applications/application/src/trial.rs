@@ -108,7 +108,8 @@ pub fn complete(
             .or(length.map(FaultPeriod::fixed))
             .unwrap_or_else(|| fault_period(runner, &application, scenario, &discovery));
         scale = period.scale;
-        profile = Some(timing::profile(&application, &discovery, period.longest));
+        // The trial run of a store has no load, so it passes no point at which a thread could be delayed.
+        profile = discovery.rehearsal.is_none().then(|| timing::profile(&application, &discovery, period.longest));
         stored::edit(&mut scenario.params, |settings| discovery.loop_limits.apply(settings))?;
         add_boot(scenario, &application, &discovery, period)?;
         long_partition::complete(&application, scenario, length.is_some())?;

@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use seedstorm_application::secrets::{self, Declarations, Syntax, literals_in};
+use seedstorm_application::settings::REJOIN;
 use seedstorm_application::settings::{Secret, SecretSource};
 use seedstorm_base::atomic_file::parent_directory;
 use seedstorm_yaml::place::{Error, Place};
@@ -29,7 +30,8 @@ use references::{is_reference, references};
 const FIRST_PORT: u16 = 5_000;
 const PORT_STEP: u16 = 100;
 /// The variables of which a machine or its shell has values of its own.
-const OF_MACHINE: [&str; 10] = ["IFS", "LINENO", "OLDPWD", "OPTIND", "PATH", "PPID", "PS1", "PWD", "SHLVL", "_"];
+const OF_MACHINE: [&str; 11] =
+    ["IFS", "LINENO", "OLDPWD", "OPTIND", "PATH", "PPID", "PS1", "PWD", REJOIN, "SHLVL", "_"];
 
 /// A text that a user has typed.
 #[derive(Clone, Debug)]

@@ -70,21 +70,21 @@ struct KeyHistory<'a> {
 }
 
 impl<'a> KeyHistory<'a> {
-    /// Whether a value has what a write has written. Only appended texts can follow that, so `a1` is not in `a12`.
-    fn has(&self, value: &Value, write: &Operation) -> bool {
-        let (value, Some(part)) = (value.text(), written(&write.op).map(Value::text)) else { return false };
+    /// How often a value has what a write has written. Only appended texts can follow that, so `a1` is not in `a12`.
+    fn times_in(&self, value: &Value, write: &Operation) -> usize {
+        let (value, Some(part)) = (value.text(), written(&write.op).map(Value::text)) else { return 0 };
         let may_follow = |rest: &str| rest.is_empty() || self.pieces.iter().any(|piece| rest.starts_with(piece));
         if is_append(write) {
-            value.match_indices(part).any(|(at, _)| may_follow(&value[at + part.len()..]))
+            value.match_indices(part).filter(|(at, _)| may_follow(&value[at + part.len()..])).count()
         } else {
-            value.strip_prefix(part).is_some_and(may_follow)
+            value.strip_prefix(part).is_some_and(may_follow).into()
         }
     }
 
     /// The writes whose values an operation has found.
     fn seen_by(&self, reader: &Operation) -> Vec<&'a Operation> {
         let Some(Found(Some(value))) = Found::by(reader) else { return Vec::new() };
-        self.operations.iter().copied().filter(|write| self.has(value, write)).collect()
+        self.operations.iter().copied().filter(|write| self.times_in(value, write) > 0).collect()
     }
 
     /// The last write that was acknowledged before an operation began, among those that pass a test.
@@ -106,6 +106,15 @@ impl<'a> KeyHistory<'a> {
         let (Found(value), seen) = (Found::by(reader)?, self.seen_by(reader));
         if let Some(value) = value.filter(|_| seen.is_empty()) {
             return Some(self.of_unwritten(reader, value));
+        }
+        let appended = |write: &Operation| {
+            self.pieces.iter().filter(|it| Some(**it) == written(&write.op).map(Value::text)).count()
+        };
+        let is_repeated = |write: &&&Operation| {
+            is_append(write) && value.is_some_and(|it| self.times_in(it, write) > appended(write))
+        };
+        if let Some(write) = seen.iter().find(is_repeated) {
+            return Some(conflict(Reason::Repeated, Some(write), reader));
         }
         // A script may write the same value twice.
         let (refused, seen): (Vec<&Operation>, Vec<&Operation>) = seen.into_iter().partition(|it| is_refused(it));

@@ -1,8 +1,8 @@
 //! The workload that tests the promise of a replicated store.
 //!
 //! A key that is overwritten all the time hides a lost write, and one that a snapshot should have kept. So some keys
-//! are written only once. After the faults, each client waits until the store accepts a write again, and then reads the
-//! keys whose writes were acknowledged.
+//! are written only once, and those that get appends are never overwritten. After the faults, each client waits until
+//! the store accepts a write again, and then reads the keys whose writes were acknowledged.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -41,6 +41,8 @@ struct Finale {
 pub(crate) struct PromiseLoad {
     promise: Promise,
     shared: Kv,
+    /// How many keys get appends. They follow the other shared keys.
+    lists: u32,
     first_own_key: u32,
     clients: u64,
     /// The value that each key was last known to have, so that a compare-and-set often succeeds, and the one before.
@@ -59,7 +61,8 @@ impl PromiseLoad {
         Some(Self {
             promise: params.promise.filter(|_| params.operations.is_empty())?,
             shared: Kv::new(&params.of_store()),
-            first_own_key: FIRST_OWN_KEY.max(params.keys.saturating_add(FIRST_SHARED_KEY)),
+            lists: if params.appends > 0 { params.keys } else { 0 },
+            first_own_key: FIRST_OWN_KEY.max(params.keys.saturating_mul(2).saturating_add(FIRST_SHARED_KEY)),
             clients: params.clients.into(),
             latest: BTreeMap::new(),
             earlier: BTreeMap::new(),
@@ -84,13 +87,15 @@ impl PromiseLoad {
         let new = value_of(client, n);
         let drawn = self.shared.draw(client, n, rng);
         let key = Key(drawn.key().0.saturating_add(FIRST_SHARED_KEY));
+        let list = Key(key.0.saturating_add(self.lists));
         match drawn {
+            Op::Get(_) if self.lists > 0 && rng.below(2) == 0 => Op::Get(list),
             Op::Get(_) => Op::Get(key),
             Op::Cas { .. } if self.latest.contains_key(&key) => {
                 let old = self.earlier.get(&key).filter(|_| rng.below(OUTDATED_EVERY) == 0);
                 Op::Cas { key, old: old.unwrap_or(&self.latest[&key]).clone(), new }
             }
-            Op::Append(..) => Op::Append(key, new),
+            Op::Append(..) => Op::Append(list, new),
             _ => Op::Put(key, new),
         }
     }
@@ -109,6 +114,7 @@ impl PromiseLoad {
                 finale.unread.insert(*key);
                 self.learn(*key, value);
             }
+            (Op::Append(key, _), _) => _ = finale.unread.insert(*key),
             (Op::Get(key), Answer::Value(Some(value))) => self.learn(*key, value),
             _ => {}
         }
@@ -154,6 +160,16 @@ mod tests {
             (0..3).flat_map(|client| (0..50).map(move |n| (client, n))).map(|(c, n)| draw(&load, c, n)).collect();
         assert!(ops.iter().all(|op| matches!(op, Op::Put(..))));
         assert_eq!(ops.iter().map(Op::key).collect::<BTreeSet<_>>().len(), ops.len());
+    }
+
+    #[test]
+    fn keys_that_get_appends_are_read_and_never_overwritten() {
+        let load =
+            PromiseLoad::of(&Params { promise: Some(Promise::Linearizable), clients: 1, ..Params::default() }).unwrap();
+        let keys =
+            |name| (0..500).map(|n| draw(&load, 0, n)).filter(|op| op.name() == name).map(|op| op.key()).collect();
+        let [appended, put, read]: [BTreeSet<Key>; 3] = ["append", "put", "get"].map(keys);
+        assert!(!appended.is_empty() && appended.is_disjoint(&put) && appended.is_subset(&read));
     }
 
     #[test]

@@ -8,7 +8,7 @@ use std::fmt::{self, Debug};
 use std::rc::Rc;
 
 use seedstorm_application::event::Order;
-use seedstorm_application::settings::Settings;
+use seedstorm_application::settings::{REJOIN, Settings};
 use seedstorm_application::spec::{self, Naming, SERVER_GROUP, StartUp};
 use seedstorm_base::ids::{NodeId, OpId};
 use seedstorm_base::rng::content_hash;
@@ -103,6 +103,8 @@ pub struct Node {
     pub(crate) records: Records,
     /// The instructions for its next turn.
     pub(crate) orders: Vec<Order>,
+    /// The value of `$REJOIN` for the start of its program.
+    pub(crate) rejoin: Option<String>,
     /// The shared volumes of the run, which it gets with its first instruction.
     pub(crate) volumes: Rc<RefCell<Volumes>>,
     has_changed_volume: bool,
@@ -120,9 +122,13 @@ fn id_offset(node: NodeId, disk: &Files) -> u32 {
 }
 
 impl Role {
-    fn server(disk: &Files, volumes: &mut Volumes, io: &mut Io<'_, Node>) -> Self {
+    fn server(disk: &Files, volumes: &mut Volumes, rejoin: Option<String>, io: &mut Io<'_, Node>) -> Self {
         let (Config { settings, layout, .. }, cluster, node) = (io.config(), io.config().cluster(), io.me());
-        let placement = &Placement { node, layout, moves: io.conditions().moves };
+        let mut settings = Rc::clone(settings);
+        if let Some(value) = rejoin {
+            Rc::make_mut(&mut settings).env.insert(REJOIN.to_owned(), value);
+        }
+        let (settings, placement) = (&*settings, &Placement { node, layout, moves: io.conditions().moves });
         let mut program = programs::of_server(settings, placement).unwrap_or_else(|why| invalid(why));
         let unmoved = Placement { node, layout, moves: Moves::default() };
         let first = (placement.moves != unmoved.moves).then(|| programs::of_server(settings, &unmoved).ok()).flatten();
@@ -135,6 +141,11 @@ impl Role {
         if cluster.application.naming == Naming::Containers && !settings.env.contains_key("HOSTNAME") {
             let commands = [&mut program.command].into_iter().chain(&mut program.healthcheck).chain(&mut program.tests);
             commands.for_each(|command| command.env.push(format!("HOSTNAME={}", cluster.hosts.name_of(node))));
+        }
+        let servers = settings.server_nodes(layout);
+        if settings.has_clients(layout) && servers.contains(&node) {
+            program.servers =
+                servers.into_iter().map(|server| (server, cluster.application.address_of(server))).collect();
         }
         program.is_of_store = settings.store_requests().is_some();
         program.may_refuse = program.is_of_store && disk.is_damaged;
@@ -219,10 +230,10 @@ impl Process for Node {
         let role = match application.start_up {
             _ if application.service(io.me()).role == spec::Role::Clients => clients::boot(disk, io),
             StartUp::Orchestrated => Role::Waiting,
-            StartUp::WithMachine => Role::server(disk, &mut Volumes::default(), io),
+            StartUp::WithMachine => Role::server(disk, &mut Volumes::default(), None, io),
         };
-        let (alarm, records, orders, volumes, has_changed_volume, attempts) = Default::default();
-        let mut node = Self { role, alarm, records, orders, volumes, has_changed_volume, attempts };
+        let (alarm, records, orders, rejoin, volumes, has_changed_volume, attempts) = Default::default();
+        let mut node = Self { role, alarm, records, orders, rejoin, volumes, has_changed_volume, attempts };
         node.turn(Cause::Boot, io);
         node
     }
@@ -373,7 +384,7 @@ impl Process for Node {
     fn on_wake(&mut self, io: &mut Io<'_, Self>) {
         match (&self.role, std::mem::take(&mut self.orders), io.disk()) {
             (Role::Waiting, orders, Some(disk)) if orders.contains(&Order::Start) => {
-                self.role = Role::server(disk, &mut self.volumes.borrow_mut(), io);
+                self.role = Role::server(disk, &mut self.volumes.borrow_mut(), self.rejoin.take(), io);
                 self.turn(Cause::Boot, io);
                 if orders.len() > 1 {
                     self.volumes.borrow_mut().has_changed = self.has_changed_volume;

@@ -103,6 +103,7 @@ pub(crate) fn answer(diagnosis: &Diagnosis, outcome: &Outcome, names: &NodeNames
     if let Some(conflict) = Conflict::of(&violation.evidence) {
         answer.messages = telling.conflict_rows(&conflict, &violation.evidence);
     }
+    answer.messages.extend(telling.leaders_row(violation.at));
     last_output::complete(&mut answer, violation, &diagnosis.failing, story.test.as_ref());
     // The evidence of a tokio service does not have its name.
     if let (SERVICE_ENDED, [node, ..]) = (&*answer.title, &violation.evidence.nodes[..]) {

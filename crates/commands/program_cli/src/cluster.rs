@@ -98,10 +98,14 @@ fn check(args: &Args) -> Result<(), CliError> {
     if args.options.shard.is_some() && args.options.seeds.is_none() {
         return Err(CliError::input("--shard needs --seeds"));
     }
-    if args.cas.is_some() && args.promise == "durable" {
-        return Err(CliError::input("--cas: --promise durable writes each key only once; remove one of these options"));
+    let overwrites = args.cas.as_ref().map(|_| "--cas").or(args.append.as_ref().map(|_| "--append"));
+    if let Some(option) = overwrites.filter(|_| args.promise == "durable") {
+        return Err(CliError::input(format!(
+            "{option}: --promise durable writes each key only once; remove one of these options"
+        )));
     }
     let checked = args.requests().map_or(Ok(()), |requests| requests.check());
+    let checked = checked.and_then(|()| args.membership().map_or(Ok(()), |commands| commands.check()));
     checked.map_err(|error| {
         CliError::input(format!("{}: {}", scenario::option_of(&error.field).unwrap_or_default(), error.message))
     })

@@ -39,6 +39,8 @@ pub enum Reason {
     Stale,
     /// The value that it found lacks a part that an acknowledged write had added.
     Incomplete,
+    /// The value that it found has an appended part twice.
+    Repeated,
     /// It found the value of a write that had failed.
     Refused,
     /// It found a value that no client has written.

@@ -55,9 +55,11 @@ pub enum Label {
     Wrong,
     /// The faults at their time.
     Faults,
+    /// The nodes that have led a store, each with its time.
+    Leaders,
 }
 
-const NAMES: [(Label, &str); 24] = [
+const NAMES: [(Label, &str); 25] = [
     (Label::Fault, "fault"),
     (Label::Replay, "replay it"),
     (Label::Intended, "intended?"),
@@ -82,6 +84,7 @@ const NAMES: [(Label, &str); 24] = [
     (Label::Read, "read"),
     (Label::Wrong, "wrong"),
     (Label::Faults, "faults"),
+    (Label::Leaders, "leaders"),
 ];
 
 impl Label {

@@ -14,7 +14,7 @@ use crate::fault::links::Cut;
 use crate::fault::trigger::Occurrences;
 use crate::fault::{FaultEntry, FaultKind};
 use crate::process::Process;
-use crate::process::capture::Packet;
+use crate::process::capture::{LifecycleEvent, Packet};
 use crate::property::measure::Measure;
 use crate::property::{EventContext, Violation, WorldEvent};
 use crate::wire_metrics::WireMetrics;
@@ -33,6 +33,22 @@ pub enum Action {
     EndFaults,
     /// Cuts these links, and restores those of the previous such action.
     Cut(Vec<Cut>),
+    /// Stops a machine, and boots it again at once. That is no fault, so it excuses nothing.
+    Reboot {
+        /// The machine.
+        node: NodeId,
+        /// Whether it loses its disk.
+        is_wiped: bool,
+    },
+    /// Counts a [fact](Orchestrator::fact_named) as if a node had reported it.
+    Report {
+        /// The node.
+        node: NodeId,
+        /// The name of the fact.
+        name: &'static str,
+        /// What it means for the account of the run.
+        event: LifecycleEvent,
+    },
     /// Ends the safety phase now, before `run_for` has passed.
     Heal,
     /// Ends the safety phase when the active faults have ended.
@@ -313,6 +329,21 @@ pub trait Orchestrator<P: Process> {
     }
     /// The system has recovered.
     fn on_recovery(&mut self, _now: Time) {}
+    /// The fact with this name, for [`Action::Report`].
+    fn fact_named(&self, _name: &str) -> Option<P::Fact> {
+        None
+    }
+    /// The nodes that have a role, if the orchestrator knows the roles and the nodes do not.
+    fn nodes_with_role(&self, _role: &str) -> Option<NodeSet> {
+        None
+    }
+    /// Begins to remove these nodes from a store, and to add them again.
+    ///
+    /// # Errors
+    /// Why it does not.
+    fn change_membership(&mut self, _now: Time, _nodes: &NodeSet) -> Result<(), &'static str> {
+        Err("no store runs")
+    }
     /// The containers that do not seem to be running, as this node sees them.
     fn stopped_for(&self, _node: NodeId, _now: Time) -> NodeSet {
         NodeSet::new()

@@ -117,6 +117,8 @@ pub(crate) enum Topic {
     Exit,
     ChildExit,
     FaultPoint,
+    /// A node becomes the leader of a store.
+    Leader,
     /// A file is renamed, removed or truncated.
     Replacement,
     /// The fault with this id delays a thread.

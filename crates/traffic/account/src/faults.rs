@@ -85,6 +85,7 @@ fn effect(fault: &Fault, who: &str, links: &str) -> (String, bool) {
         Fault::Jump { by, back } => {
             format!("the clock of {who} jumps {} by {}", if *back { "back" } else { "forward" }, rounded(*by))
         }
+        Fault::Membership {} => format!("a change of membership begins to remove {who}"),
         Fault::Start {} => format!("first start of {who}"),
         Fault::Retire {} => format!("{who} stops permanently"),
     };
@@ -94,7 +95,9 @@ fn effect(fault: &Fault, who: &str, links: &str) -> (String, bool) {
 pub(crate) fn harm(fault: &Fault, stops_nodes: bool) -> Harm {
     match fault {
         _ if stops_nodes => Harm::Breaks,
-        Fault::Request(_) | Fault::KillChild {} | Fault::Reset { .. } | Fault::Retire {} => Harm::Breaks,
+        Fault::Request(_) | Fault::KillChild {} | Fault::Reset { .. } | Fault::Retire {} | Fault::Membership {} => {
+            Harm::Breaks
+        }
         Fault::Pause { .. }
         | Fault::Preempt { .. }
         | Fault::Slow { .. }

@@ -40,6 +40,14 @@ impl Entry {
 }
 
 impl Account {
+    /// The nodes that have led a store, each with the time at which it began to.
+    pub fn leaders(&self) -> impl Iterator<Item = (NodeId, Time)> {
+        self.entries
+            .iter()
+            .filter(|entry| entry.topic == Topic::Leader)
+            .filter_map(|entry| Some((entry.node?, entry.at)))
+    }
+
     /// The entry of the operation with this id.
     pub(crate) fn operation(&self, id: &str) -> Option<usize> {
         self.entries.iter().position(|entry| entry.operation_id() == Some(id))

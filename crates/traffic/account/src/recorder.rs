@@ -134,6 +134,11 @@ impl Recorder {
             }
             RecordKind::Fact => match self.take_announced(record) {
                 Some(LifecycleEvent::Internal) => return,
+                Some(LifecycleEvent::Leads) => lifecycle("becomes the leader", Topic::Leader, false),
+                Some(LifecycleEvent::Removed) => {
+                    lifecycle("has been removed from the store, and will lose its disk", Topic::Other, false)
+                }
+                Some(LifecycleEvent::Rejoined) => lifecycle("has rejoined the store", Topic::Other, false),
                 Some(LifecycleEvent::Killed(signal)) => {
                     lifecycle(&format!("is ended by signal {signal}"), Topic::Exit, true)
                 }

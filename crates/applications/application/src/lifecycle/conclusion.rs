@@ -49,6 +49,7 @@ impl Lifecycle {
         conclusion.restarts = self.services.restarts.values().cloned().collect();
         conclusion.notes.extend(self.tests.notes());
         conclusion.notes.extend(self.store.iter().flat_map(|store| store.notes()));
+        conclusion.notes.extend(self.membership.iter().flat_map(|membership| membership.notes()));
         self.conclude_triggers(&mut conclusion);
         conclusion.notes.extend(self.services.ports.notes(&self.application, self.agenda.has_failed));
         conclusion.notes.extend(self.faults.note.clone());

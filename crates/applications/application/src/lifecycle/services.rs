@@ -6,6 +6,7 @@ use std::rc::Rc;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_model::failure::{Exit, ExitReason, NotRecovered, ServiceRestarts, Symptom};
+use seedstorm_model::orchestrator::Action;
 
 use super::agenda::Agenda;
 use super::exits;
@@ -93,6 +94,8 @@ struct Progress {
     backoff: Span,
     /// Whether it has ever exited with an error.
     has_failed: bool,
+    /// Until when its program must not start.
+    held_until: Time,
 }
 
 #[derive(Clone)]
@@ -302,6 +305,8 @@ impl Services {
     pub(super) fn work(&mut self, restarts_from: Time, agenda: &mut Agenda) {
         for service in &Rc::clone(&self.application).services {
             let starts = match self.all[service.node.index()] {
+                Progress { state: State::Waiting, held_until: Time::MAX, .. } => false,
+                Progress { state: State::Waiting, held_until, .. } if !agenda.has_come(held_until) => false,
                 Progress { state: State::Waiting, first_start, .. } => {
                     first_start.is_some() || self.may_start(service, agenda)
                 }
@@ -393,6 +398,26 @@ impl Services {
             *since = agenda.now;
             agenda.order(node, Order::Restart);
         }
+    }
+
+    /// Lets the program of a service start at this time at the earliest, once its machine has booted.
+    fn hold(&mut self, node: NodeId, until: Time, agenda: &mut Agenda) {
+        self.all[node.index()].held_until = until;
+        agenda.wake(agenda.now);
+    }
+
+    /// Ends a hold that has no time.
+    pub(super) fn release(&mut self, node: NodeId, agenda: &mut Agenda) {
+        if self.all[node.index()].held_until == Time::MAX {
+            self.hold(node, agenda.now, agenda);
+        }
+    }
+
+    /// Reboots the machine of a service, and holds its program.
+    pub(super) fn reboot(&mut self, node: NodeId, is_wiped: bool, held_until: Time, agenda: &mut Agenda) {
+        self.on_down(node, agenda.now, false);
+        self.hold(node, held_until, agenda);
+        agenda.actions.push(Action::Reboot { node, is_wiped });
     }
 
     /// How long after the faults the last health check has passed.

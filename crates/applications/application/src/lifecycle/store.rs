@@ -18,10 +18,10 @@ use seedstorm_model::property::Evidence;
 use super::Purpose;
 use super::agenda::Agenda;
 use crate::cluster_faults::{REHEARSED_CUT, isolation};
-use crate::event::{Order, Recovery, StoreEvent, StoreOrder};
+use crate::event::{Order, Presence, Recovery, StoreEvent, StoreOrder};
 use crate::settings::Failover;
 use crate::spec::{Application, Role};
-use crate::store::{Rehearsal, Step};
+use crate::store::{Rehearsal, Step, StepKind};
 
 /// The property that a store violates if it does not fail over in the promised time.
 pub const FAILOVER: &str = "failover";
@@ -55,6 +55,8 @@ pub(super) struct StoreTest {
     /// When the time for the recovery is up, and the servers that have stopped for good, such as on a damaged file.
     deadline: Option<Time>,
     exempt: Vec<NodeId>,
+    /// Whether a change of membership is under way.
+    is_changing: bool,
     /// How far the store has recovered, as each node of clients sees it.
     recoveries: BTreeMap<NodeId, Recovery>,
     /// How often each form of answer was not recognised, with an example.
@@ -75,7 +77,10 @@ impl StoreTest {
             Box::new(Self {
                 application: Rc::clone(application),
                 clients,
-                step: if let Purpose::Rehearsal(step) = purpose { Some(step) } else { None },
+                step: match purpose {
+                    Purpose::Rehearsal(step) if step.kind == StepKind::Cut => Some(step),
+                    _ => None,
+                },
                 planned: node.zip(entry.and_then(|entry| entry.at)),
                 planned_length: entry.and_then(|entry| entry.lasts).unwrap_or_default(),
                 probing: None,
@@ -83,6 +88,7 @@ impl StoreTest {
                 has_last_cut: plan.entry_rng("last cut").stream().below(LAST_CUT_EVERY) == 0,
                 deadline: None,
                 exempt: Vec::new(),
+                is_changing: false,
                 recoveries: BTreeMap::new(),
                 unrecognised: BTreeMap::new(),
                 behind: BTreeMap::new(),
@@ -118,7 +124,8 @@ impl StoreTest {
 
     pub(super) fn on_fault(&mut self, kind: FaultKind, agenda: &mut Agenda) {
         self.faults += 1;
-        self.has_last_cut |= matches!(kind, FaultKind::Kill | FaultKind::Crash | FaultKind::Power);
+        self.has_last_cut |=
+            matches!(kind, FaultKind::Kill | FaultKind::Crash | FaultKind::Power | FaultKind::Membership);
         let is_planned = |&mut (_, at): &mut (NodeId, Time)| at == agenda.now && kind == FaultKind::Partition;
         if let Some((node, _)) = self.planned.take_if(is_planned) {
             let order = StoreOrder::Probe { node, limit: self.planned_length, is_counted: true };
@@ -177,6 +184,7 @@ impl StoreTest {
                 self.unrecognised.entry(outline.clone()).or_insert_with(|| (0, example.clone())).0 += 1;
             }
             StoreEvent::Lacks(node) => *self.behind.entry(*node).or_default() += 1,
+            StoreEvent::Acknowledged(_) | StoreEvent::IsAlone(_) => {}
         }
     }
 
@@ -187,11 +195,27 @@ impl StoreTest {
         self.clients.iter().for_each(|&client| agenda.order(client, Order::Store(StoreOrder::Recover(within))));
     }
 
+    /// If a change of membership ends after the faults, the servers that have rejoined must recover too. Those that are
+    /// still `absent` need not.
+    pub(super) fn follow_change(&mut self, is_changing: bool, absent: &NodeSet, agenda: &mut Agenda) {
+        let has_ended = std::mem::replace(&mut self.is_changing, is_changing) && !is_changing;
+        let Some(deadline) = self.deadline.filter(|_| has_ended) else { return };
+        absent.iter().for_each(|node| self.on_stop(node, agenda));
+        let (within, awaited) =
+            (deadline.since(agenda.now.min(deadline)), Awaited { what: "service".to_owned(), nodes: NodeSet::new() });
+        for &client in &self.clients {
+            self.recoveries.entry(client).or_default().awaited = Some(awaited.clone());
+            agenda.order(client, Order::Store(StoreOrder::Recover(within)));
+        }
+    }
+
     /// A node has stopped for good.
     pub(super) fn on_stop(&mut self, node: NodeId, agenda: &mut Agenda) {
         if self.deadline.is_some() && self.servers().contains(&node) {
             self.exempt.push(node);
-            self.clients.iter().for_each(|&client| agenda.order(client, Order::Store(StoreOrder::Exempt(node))));
+            self.clients
+                .iter()
+                .for_each(|&client| agenda.order(client, Order::Store(StoreOrder::Expect(node, Presence::Absent))));
         }
     }
 

@@ -64,6 +64,7 @@ impl Default for Settings {
             wait_for_setup: false,
             fault_level: None,
             failover: None,
+            membership: None,
             rehearsal: None,
             long_partitions: None,
             quiet_after: None,

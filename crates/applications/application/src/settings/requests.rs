@@ -20,6 +20,9 @@ pub struct StoreRequests {
     /// The request that sets `{key}` to `{new}` if its value is `{old}`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cas: Option<String>,
+    /// The request that appends `{value}` to the value of `{key}`, or sets it if the key has none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub append: Option<String>,
     /// A regular expression for the answers that acknowledge a write, in place of the learned forms. It matches the
     /// status, a space and the body, as in `^200 .*"ok": true`. The status of a command is its exit code, and that of
     /// Redis is `ok` or `error`.
@@ -94,8 +97,13 @@ impl StoreRequests {
 
     /// The requests, each with the name of its field.
     pub fn all(&self) -> impl Iterator<Item = (&'static str, &str)> {
-        let cas = self.cas.as_deref().map(|cas| ("cas", cas));
-        [("put", self.put.as_str()), ("get", self.get.as_str())].into_iter().chain(cas)
+        let all = [
+            ("put", Some(&self.put)),
+            ("get", Some(&self.get)),
+            ("cas", self.cas.as_ref()),
+            ("append", self.append.as_ref()),
+        ];
+        all.into_iter().filter_map(|(field, request)| Some((field, request?.as_str())))
     }
 
     /// Checks the placeholders and the kinds of the requests, their headers and their login.
@@ -107,6 +115,7 @@ impl StoreRequests {
             let error = |message: String| Err(ParamError::new(&format!("client.requests.{field}"), message));
             let (needed, example): (&[&str], _) = match field {
                 "put" => (&["{key}", "{value}"], "PUT /kv/{key} {value}"),
+                "append" => (&["{key}", "{value}"], "APPEND {key} {value}"),
                 "get" => (&["{key}"], "GET /kv/{key}"),
                 _ => (&["{key}", "{old}", "{new}"], "PUT /kv/{key}?if={old} {new}"),
             };

@@ -1,8 +1,15 @@
 //! Learns what the answers of a store mean, from requests whose effect is known.
 
+use std::sync::LazyLock;
+
+use regex_lite::{Captures, Regex};
 use serde::{Deserialize, Serialize};
 
-use super::forms::{Answer, Fit, Forms, Found};
+use super::forms::{Answer, Fit, Forms, Found, VALUE};
+
+/// Matches values that follow each other, directly or as the items of a list.
+static LIST: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r#"v\d+n\d{5}x*(?:[\s,;"']*v\d+n\d{5}x*)*"#).expect("it is valid"));
 
 /// An answer whose meaning is known.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -28,6 +35,8 @@ pub enum Sample {
     Swapped(Answer),
     /// The answer to a compare-and-set with an outdated value.
     Mismatch(Answer),
+    /// The answer to an append that was read back.
+    Appended(Answer),
 }
 
 /// The forms of a store's answers, by their meaning.
@@ -46,6 +55,21 @@ pub struct Answers {
     mismatch: Forms,
     #[serde(skip_serializing_if = "Forms::is_empty")]
     refusals: Forms,
+    #[serde(skip_serializing_if = "Forms::is_empty")]
+    appended: Forms,
+}
+
+/// The value that stands for a list in a [shortened] answer.
+fn word_for(list: usize) -> String {
+    format!("v0n{list:05}")
+}
+
+/// An answer with one value in place of each list of values, and those lists.
+fn shortened(answer: &Answer) -> (Answer, Vec<&str>) {
+    let lists: Vec<&str> = LIST.find_iter(&answer.body).map(|found| found.as_str()).collect();
+    let mut words = (0..).map(word_for);
+    let body = LIST.replace_all(&answer.body, |_: &Captures<'_>| words.next().unwrap_or_default()).into_owned();
+    (Answer { status: answer.status, body }, lists)
 }
 
 impl Answers {
@@ -64,6 +88,7 @@ impl Answers {
                 Sample::Refused(answer) | Sample::Unapplied(answer) => self.refusals.add(answer, None),
                 Sample::Swapped(answer) => self.swapped.add(answer, None),
                 Sample::Mismatch(answer) => self.mismatch.add(answer, None),
+                Sample::Appended(answer) => self.appended.add(&shortened(answer).0, None),
             }
         }
         let is_clear = |&&(answer, is_specific): &&(&Answer, bool)| is_specific && !withheld.include(answer);
@@ -102,6 +127,22 @@ impl Answers {
     #[must_use]
     pub fn found(&self, answer: &Answer) -> Option<Found> {
         self.found.value_in(answer).filter(|_| self.missing.fit(answer) == Fit::Not)
+    }
+
+    /// Whether this answer acknowledges an append.
+    #[must_use]
+    pub fn has_appended(&self, answer: &Answer) -> bool {
+        self.appended.include(&shortened(answer).0)
+    }
+
+    /// The values that a read has returned, in their order, if it has several at the place of one.
+    #[must_use]
+    pub fn found_list<'a>(&self, answer: &'a Answer) -> Option<Vec<&'a str>> {
+        let (short, lists) = shortened(answer);
+        let word = self.found(&short)?.text?;
+        let (_, list) =
+            lists.into_iter().enumerate().find(|(number, _)| word.trim_matches([',', ';']) == word_for(*number))?;
+        Some(VALUE.find_iter(list).map(|found| found.as_str()).collect())
     }
 
     /// Whether this answer says that a key has no value.
@@ -167,6 +208,16 @@ mod tests {
         let answers = learned(&known.map(Sample::Acknowledged));
         let unapplied = [http(200, "503"), silent, http(204, ""), http(200, "no")];
         assert_eq!(unapplied.map(|answer| answers.is_ambiguous(&answer)), [true, true, false, false]);
+    }
+
+    #[test]
+    fn a_list_is_read_from_the_place_of_the_value() {
+        let read = |body: &str| http(200, &format!(r#"{{"old": "v1n00001", "value": [{body}]}}"#));
+        let answers = learned(&[Sample::Found(read(r#""v1n00002""#), "v1n00002".to_owned())]);
+        for body in [r#""v1n00001v2n00001v1n00001""#, r#""v1n00001", "v2n00001", "v1n00001""#] {
+            assert_eq!(answers.found_list(&read(body)).unwrap(), ["v1n00001", "v2n00001", "v1n00001"]);
+        }
+        assert_eq!(answers.found_list(&read(r#""v1n00001v2n0""#)), None);
     }
 
     #[test]

@@ -1,12 +1,13 @@
 //! The result of the rehearsal, in which each server of a store is cut off once, always from the same healthy state.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Span;
 use serde::{Deserialize, Serialize};
 
 use super::answers::{Answers, Sample};
+use super::leader::{LeaderRule, Sighting};
 
 /// What clients have seen when they sent each kind of request to each server of a healthy store.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -31,10 +32,23 @@ pub struct Survey {
     pub slowest: Span,
 }
 
+/// What a run of the rehearsal does to a server.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StepKind {
+    /// It is cut off. If there is no other, it is restarted.
+    Cut,
+    /// It is removed, wiped and added again.
+    Replace,
+    /// It is cut off and wiped, to see whether its start line then founds a store of its own.
+    Wipe,
+}
+
 /// One run of the rehearsal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Step {
-    /// The server that is cut off. If there is no other, it is restarted.
+    /// What happens.
+    pub kind: StepKind,
+    /// The server to which it happens.
     pub node: NodeId,
     /// How long after the boot that happens.
     pub delay: Span,
@@ -53,6 +67,10 @@ pub struct StepReport {
     pub survey: Option<Survey>,
     /// Whether an acknowledged write of the cut was missing after it.
     pub has_lost_writes: bool,
+    /// Whom each rule has taken for the leader.
+    pub sightings: BTreeMap<LeaderRule, Sighting>,
+    /// Whether the wiped server has served by itself, once that is known.
+    pub is_alone: Option<bool>,
 }
 
 /// How the other servers came to serve while one was cut off.
@@ -137,6 +155,15 @@ pub struct Rehearsal {
     pub slowest: Span,
     /// The cut of each server. A single server has none.
     pub cuts: Vec<Cut>,
+    /// How the leader is recognised, if there is one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub leader: Option<LeaderRule>,
+    /// The server that was removed and added again.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub replaced: Option<String>,
+    /// The server that is never removed, because its start line founds a new store on an empty disk.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub founder: Option<String>,
 }
 
 impl Rehearsal {

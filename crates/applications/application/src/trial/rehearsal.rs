@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::Seed;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::activity;
@@ -10,9 +11,9 @@ use seedstorm_kernel::scenario::{Boot, Scenario, ScenarioError};
 use super::engine::{TrialRun, TrialRunner};
 use super::fault_period::rounded_up;
 use crate::presets::is_exposed;
-use crate::settings::{Failover, StoreRequests};
+use crate::settings::{Change, Failover, StoreRequests};
 use crate::spec::{Application, Service};
-use crate::store::{Answer, Cut, Harm, Rehearsal, Sample, Step, Survey};
+use crate::store::{Answer, Cut, Harm, LeaderRule, Observation, Rehearsal, Sample, Step, StepKind, Survey};
 use crate::stored;
 
 /// When each server is cut off, and how long the others get.
@@ -20,6 +21,8 @@ const SHORT_CUT: [Span; 2] = [Span::secs(1), Span::secs(5)];
 /// The same for the servers without which they have not served, until that does not help either. Redis Sentinel never
 /// fails over before it has discovered its replicas.
 const LONG_CUT: [Span; 2] = [Span::secs(15), Span::secs(90)];
+/// How long a change of membership may take, and the recovery after it.
+const CHANGE_WITHIN: Span = Span::secs(40);
 /// No step takes longer, because the clients give up before.
 const LONGEST_STEP: Span = Span::secs(3_600);
 
@@ -29,6 +32,8 @@ struct Rehearser<'a> {
     scenario: Scenario,
     known: Rehearsal,
     surveys: Vec<Survey>,
+    /// The last cut of each server, as the rules for its leader have seen it.
+    observations: Vec<Observation>,
 }
 
 /// Rehearses a scenario without faults, which is `ready` at this time, and whose clients have made the `first` survey.
@@ -46,7 +51,7 @@ pub(super) fn rehearse(
     scenario.workload.insert("clients".to_owned(), 0.into());
     stored::edit(&mut scenario.params, |settings| settings.rehearsal = Some(Box::new(known.clone())))?;
 
-    let mut rehearser = Rehearser { runner, scenario, known, surveys: vec![first] };
+    let mut rehearser = Rehearser { runner, scenario, known, surveys: vec![first], observations: Vec::new() };
     let servers = settings.server_nodes(&application.layout).into_iter().map(|node| application.service(node));
     let servers: Vec<&Service> = servers.collect();
     match servers[..] {
@@ -56,17 +61,29 @@ pub(super) fn rehearse(
     }
     rehearser.note_idle(&servers);
     settings.store_requests().map_or(Ok(()), |requests| rehearser.check_acknowledgements(requests))?;
+    let leader = rehearser.find_leader(&servers);
+    if settings.membership.is_some() {
+        rehearser.change_membership(&servers, leader)?;
+    }
     Ok(rehearser.known)
 }
 
 impl Rehearser<'_> {
+    fn step(&self, step: Step) -> Result<TrialRun, ScenarioError> {
+        let run = self.runner.run_step(&self.scenario, step);
+        if activity::is_cancelled() {
+            return Err(run.outcome.err().unwrap_or_else(|| ScenarioError::new("", "the rehearsal was interrupted")));
+        }
+        Ok(run)
+    }
+
     fn run(&mut self, server: &Service, [delay, limit]: [Span; 2]) -> Result<Cut, ScenarioError> {
         let TrialRun { outcome, report, .. } =
-            self.runner.run_step(&self.scenario, Step { node: server.node, delay, limit });
-        if activity::is_cancelled() {
-            return Err(outcome.err().unwrap_or_else(|| ScenarioError::new("", "the rehearsal was interrupted")));
-        }
+            self.step(Step { kind: StepKind::Cut, node: server.node, delay, limit })?;
         let step = report.store;
+        let is_failover = step.served.is_some_and(|probe| probe.is_failover);
+        self.observations.retain(|earlier| earlier.cut_off != server.node);
+        self.observations.push(Observation { cut_off: server.node, is_failover, sightings: step.sightings });
         let before = &self.surveys[0];
         let lacks =
             |name: &&String| before.all_read && step.survey.as_ref().is_some_and(|it| !it.readers.contains(*name));
@@ -98,6 +115,40 @@ impl Rehearser<'_> {
             }
         }
         self.known.cuts = cuts;
+        Ok(())
+    }
+
+    /// Chooses the rule that names the leader. Returns the leader at the end of the boot.
+    fn find_leader(&mut self, servers: &[&Service]) -> Option<NodeId> {
+        let has_one_writer = servers.len() > 1 && self.surveys.iter().all(|survey| survey.writers.len() <= 1);
+        let writer = servers.iter().find(|server| has_one_writer && self.known.writers.contains(&server.name));
+        let by_writes = writer.map(|server| (LeaderRule::Writes, server.node));
+        let (rule, leader) = LeaderRule::confirmed_by(&self.observations).or(by_writes)?;
+        self.known.leader = Some(rule);
+        Some(leader)
+    }
+
+    /// Replaces the last server that does not lead, since some leaders do not remove themselves. The start line of the
+    /// first server often differs from the others, so that is tried too.
+    fn change_membership(&mut self, servers: &[&Service], leader: Option<NodeId>) -> Result<(), ScenarioError> {
+        stored::edit(&mut self.scenario.params, |settings| settings.rehearsal = Some(Box::new(self.known.clone())))?;
+        let step = |kind, server: &Service| Step { kind, node: server.node, delay: SHORT_CUT[0], limit: CHANGE_WITHIN };
+        let Some(server) = servers.iter().rfind(|server| Some(server.node) != leader) else { return Ok(()) };
+        if let Some(violation) = self.step(step(StepKind::Replace, server))?.outcome?.violation {
+            let details: String =
+                violation.evidence.details().map(|(name, text)| format!("; {name}: {text}")).collect();
+            let message = format!(
+                "without any fault, while {} was removed and added again: {}{details}",
+                server.name, violation.evidence.kind
+            );
+            return Err(ScenarioError::new(format!("params.{}", Change::Add.field()), message));
+        }
+        self.known.replaced = Some(server.name.clone());
+        let first = servers[0];
+        if first.node != server.node && !first.settings.names_rejoin() {
+            let is_alone = self.step(step(StepKind::Wipe, first))?.report.store.is_alone;
+            self.known.founder = (is_alone == Some(true)).then(|| first.name.clone());
+        }
         Ok(())
     }
 

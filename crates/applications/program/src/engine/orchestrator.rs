@@ -20,7 +20,7 @@ use seedstorm_model::process::Process;
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Property, WorldEvent};
 
 use crate::context::RunContext;
-use crate::facts::fact::NodeFact;
+use crate::facts::fact::{Fact, NodeFact};
 use crate::launch::cluster::Cluster;
 use crate::node::{Config, Node};
 use crate::world::volumes::{Volumes, first_content};
@@ -198,6 +198,18 @@ impl Orchestrator<Node> for ProgramOrchestrator {
         self.lifecycle.on_recovery(now);
     }
 
+    fn fact_named(&self, name: &str) -> Option<NodeFact> {
+        Some(Fact::new(name, Vec::new()).into())
+    }
+
+    fn nodes_with_role(&self, role: &str) -> Option<NodeSet> {
+        Some(self.lifecycle.nodes_with_role(role))
+    }
+
+    fn change_membership(&mut self, now: Time, nodes: &NodeSet) -> Result<(), &'static str> {
+        self.lifecycle.change_membership(now, nodes)
+    }
+
     fn due(&self) -> Option<Time> {
         self.lifecycle.due().into_iter().chain(self.client_booted).min()
     }
@@ -227,6 +239,7 @@ impl Orchestrator<Node> for ProgramOrchestrator {
     fn instruct(&mut self, node: NodeId, state: &mut Node) {
         self.lifecycle.on_output(node, || state.last_error());
         state.orders.extend(self.lifecycle.take_orders(node));
+        state.rejoin = self.lifecycle.rejoin_value(node).map(str::to_owned);
         state.volumes = Rc::clone(&self.volumes);
     }
 

@@ -2,8 +2,9 @@
 
 use std::rc::Rc;
 
-use seedstorm_application::settings::{ClientKind, Servers, Settings, Sql, StoreRequests};
+use seedstorm_application::settings::{Change, ClientKind, MembershipCommands, Servers, Settings, Sql};
 use seedstorm_application::spec::{Application, CLIENT_GROUP, GROUPS, Naming, PROTOCOL, Role, SERVER_GROUP, StartUp};
+use seedstorm_application::store::{FOLLOWERS, LEADER};
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::rng::RandomSource;
 use seedstorm_base::suggest::unknown_name;
@@ -63,6 +64,7 @@ impl Protocol for AnyProgram {
     const ABOUT: &'static str = "Unmodified Linux binaries, such as Redis or etcd";
     const GROUPS: &'static [&'static str] = GROUPS;
     const MESSAGES: &'static [&'static str] = Segment::KINDS;
+    const ROLES: &'static [&'static str] = &[LEADER, FOLLOWERS];
     const CLIENTS_ARE_NODES: bool = true;
     const HAS_REQUEST_FAULTS: bool = true;
     /// Clients go by their own, and the others concern the whole application.
@@ -74,6 +76,7 @@ impl Protocol for AnyProgram {
         "containers",
         "fault_level",
         "failover",
+        "membership",
         "rehearsal",
         "long_partitions",
         "quiet_after",
@@ -122,11 +125,9 @@ impl Protocol for AnyProgram {
         if !(1..=64).contains(&settings.processors) {
             return Err(ParamError::new("processors", "a machine has from 1 to 64 processors"));
         }
-        if settings.failover.is_some() && settings.store_requests().is_none() {
-            return Err(ParamError::new("failover", "this applies only to the client `requests`; remove this setting"));
-        }
+        check_store(&settings, &layout)?;
         Hosts::check_names(&settings.names)?;
-        settings.store_requests().map_or(Ok(()), StoreRequests::check)?;
+
         if settings.naming(&layout) == Naming::Cluster && !settings.lacks_image() {
             for server in settings.server_nodes(&layout) {
                 programs::of_server(&settings, &Placement::first(server, &layout))?;
@@ -212,6 +213,23 @@ impl Protocol for AnyProgram {
         let of_store = config.settings.rehearsal.as_ref().map_or(Span::ZERO, |rehearsal| rehearsal.recovery_time());
         seedstorm_search::branch::recovery_bound(healed.run_for).max(of_store)
     }
+}
+
+/// Checks the settings of the client `requests`.
+fn check_store(settings: &Settings, layout: &ClusterLayout) -> Result<(), ParamError> {
+    let Some(requests) = settings.store_requests() else {
+        let stated = settings.failover.map(|_| "failover").or(settings.membership.as_ref().map(|_| "membership"));
+        let message = "this applies only to the client `requests`; remove this setting";
+        return stated.map_or(Ok(()), |field| Err(ParamError::new(field, message)));
+    };
+    if settings.membership.is_some() && settings.server_nodes(layout).len() < 2 {
+        return Err(ParamError::new(
+            Change::Remove.field(),
+            "the only server of a store cannot be removed; remove this",
+        ));
+    }
+    settings.membership.iter().try_for_each(MembershipCommands::check)?;
+    requests.check()
 }
 
 fn check_groups(settings: &Settings, layout: &ClusterLayout) -> Result<(), ParamError> {

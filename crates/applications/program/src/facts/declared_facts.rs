@@ -1,6 +1,7 @@
 //! The facts that the settings of a group declare, through `facts` and `status`.
 
 use seedstorm_application::settings::{ClientKind, Settings};
+use seedstorm_application::store;
 use seedstorm_model::protocol::{OwnFact, ParamError};
 
 use crate::facts::fact::{CLIENT_ENDED, Pattern, RESTARTED, unanswered};
@@ -17,6 +18,9 @@ pub(crate) fn kinds(settings: &Settings) -> Vec<OwnFact> {
     }
     if matches!(settings.client, ClientKind::Program(_)) {
         others.push(CLIENT_ENDED.to_owned());
+    }
+    if settings.store_requests().is_some() {
+        others.extend(store::FACTS.map(str::to_owned));
     }
     let declared = settings.facts.keys().chain(settings.status.keys());
     let declared = declared.map(|name| OwnFact { name: name.clone(), is_expected: true });

@@ -100,15 +100,18 @@ impl NodeFact {
             Event::Store(event) => {
                 let name = match event {
                     StoreEvent::Probed(_) => "Probed",
-                    StoreEvent::LetsClientsReach(_) | StoreEvent::CutMayEnd | StoreEvent::Rehearsed { .. } => {
-                        "Rehearsal"
-                    }
+                    StoreEvent::LetsClientsReach(_)
+                    | StoreEvent::CutMayEnd
+                    | StoreEvent::IsAlone(_)
+                    | StoreEvent::Rehearsed { .. } => "Rehearsal",
                     StoreEvent::Recovery(_) => "Recovery",
                     StoreEvent::Unrecognised { .. } => "UnrecognisedAnswer",
                     StoreEvent::Lacks(_) => "LacksWrite",
+                    StoreEvent::Acknowledged(_) => "Acknowledged",
                 };
                 (name, Vec::new())
             }
+            Event::LeaderPhrase(phrase) => ("LeaderPhrase", vec![phrase]),
             Event::StopFaults(span) => ("StopFaults", vec![span.to_string()]),
             Event::PauseFaults(is_paused) => ("PauseFaults", vec![is_paused.to_string()]),
             Event::Listening(ports) => ("Listening", ports.iter().map(u16::to_string).collect()),

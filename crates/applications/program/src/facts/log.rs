@@ -7,7 +7,9 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::LazyLock;
 
 use regex_lite::Regex;
+use seedstorm_application::event::Event;
 use seedstorm_application::secrets::Secrets;
+use seedstorm_application::store::phrases_in;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Time;
 use seedstorm_kernel::{capture, logs};
@@ -49,6 +51,8 @@ pub(crate) struct Log {
     own: OwnOutput,
     /// The panics that the program has logged since it started, if they are looked for.
     pub(crate) panics: Option<Panics>,
+    /// Whether it reports the lines that may announce a leader.
+    pub(crate) reports_leaders: bool,
     /// The lines that have no end yet.
     begun: BTreeMap<Source, Vec<u8>>,
     reports: Reports,
@@ -98,7 +102,12 @@ impl Log {
                     if let Some(panics) = &mut self.panics {
                         panics.read(&masked);
                     }
-                    self.anchors.reach_line(&masked[..masked.len().min(ANCHORED)], at);
+                    let start = &masked[..masked.len().min(ANCHORED)];
+                    if self.reports_leaders {
+                        let phrases = phrases_in(&String::from_utf8_lossy(start));
+                        self.facts.extend(phrases.into_iter().map(|phrase| Event::LeaderPhrase(phrase).into()));
+                    }
+                    self.anchors.reach_line(start, at);
                 }
                 line.clear();
             }

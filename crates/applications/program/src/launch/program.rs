@@ -6,6 +6,7 @@ use std::path::Path;
 
 use seedstorm_application::secrets::Secrets;
 use seedstorm_application::settings::{CpuLevel, MachineLimits, MountOptions, PROCESSORS};
+use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::content_hash;
 use seedstorm_model::protocol::ParamError;
 use seedstorm_suite::selection::Selection;
@@ -49,6 +50,10 @@ pub struct Program {
     /// The commands that the orchestrator can start beside it.
     pub(crate) healthcheck: Option<Command>,
     pub(crate) tests: Vec<Command>,
+    /// The commands that remove a server from its store and add it, if it has any, with their placeholders.
+    pub(crate) membership: Vec<Command>,
+    /// If clients send requests to it: the addresses of all such servers, which fill these placeholders.
+    pub(crate) servers: BTreeMap<NodeId, [String; 3]>,
     /// Which of their single tests run, for each of these commands that is filtered.
     pub(crate) selections: Vec<Option<Selection>>,
     pub(crate) judged_exits: JudgedExits,
@@ -94,6 +99,8 @@ impl Program {
             links: Vec::new(),
             healthcheck: None,
             tests: Vec::new(),
+            membership: Vec::new(),
+            servers: BTreeMap::new(),
             selections: Vec::new(),
             judged_exits: JudgedExits::None,
             is_of_store: false,

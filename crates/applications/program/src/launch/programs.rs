@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use seedstorm_application::secrets::Secrets;
+use seedstorm_application::settings::Change;
 use seedstorm_application::settings::{ClientKind, RequestKind, Settings, Status, StoreRequests, When, command_words};
 use seedstorm_application::spec::Naming;
 use seedstorm_base::time::Span;
@@ -123,6 +124,8 @@ impl Builder<'_> {
             links: container::second_mounts(settings, base.container.image.as_ref())?,
             healthcheck: None,
             tests: Vec::from_iter(settings.test.map(|_| command.clone())),
+            membership: Vec::new(),
+            servers: BTreeMap::new(),
             selections: self.selections(),
             judged_exits: JudgedExits::None,
             is_of_store: false,
@@ -141,6 +144,12 @@ impl Builder<'_> {
         if let Some(check) = &settings.healthcheck {
             let command = other_command(&check.command, "pg_isready");
             program.healthcheck = Some(command.map_err(|why| ParamError::new("healthcheck.command", why))?);
+        }
+        for (commands, change) in
+            settings.membership.iter().flat_map(|commands| Change::ALL.map(|change| (commands, change)))
+        {
+            let command = other_command(commands.of(change), "./ctl remove {port}");
+            program.membership.push(command.map_err(|why| ParamError::new(change.field(), why))?);
         }
         for (n, test) in settings.tests.iter().enumerate() {
             let command = other_command(&test.command, "pytest");

@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 
+use seedstorm_application::cluster_faults;
 use seedstorm_application::lifecycle::Purpose;
 use seedstorm_application::shrunk;
 use seedstorm_application::spec::Application;
@@ -30,6 +31,7 @@ use crate::prepare::{missing, run};
 /// `typed` is the runner of the protocol itself. Returns whether the scenario has changed.
 pub(crate) fn complete(typed: &dyn Runner, scenario: &mut Scenario, stated: &Value) -> Result<bool, ScenarioError> {
     let mut application = Application::of(scenario)?;
+    cluster_faults::check(scenario, &application)?;
     let has_images = pin_images(scenario, &mut application).map_err(|mut errors| errors.swap_remove(0))?;
     share_image_volumes(scenario, &mut application)?;
     add_templates(scenario, &mut application)?;

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use seedstorm_application::event::{CommandEnd, Event, Order, Task};
-use seedstorm_supervisor::Exit;
+use seedstorm_application::settings::fill_addresses;
+use seedstorm_supervisor::{Command, Exit};
 
 use super::{Server, end_run};
 use crate::context::RunContext;
@@ -58,19 +59,27 @@ impl Server {
     }
 
     fn run_command(&mut self, id: u32, task: Task, wall: u64) {
+        let program = &self.state.program;
         let command = match task {
-            Task::Healthcheck => self.state.program.healthcheck.as_ref(),
-            Task::Test(index) | Task::Suite(index) => self.state.program.tests.get(index),
+            Task::Healthcheck => program.healthcheck.clone(),
+            Task::Test(index) | Task::Suite(index) => program.tests.get(index).cloned(),
+            Task::Membership(change, node) => program.membership.get(change as usize).map(|command| {
+                let [member, asked] = [node, self.machine.world.sockets.me()].map(|node| &program.servers[&node]);
+                Command {
+                    args: command.args.iter().map(|word| fill_addresses(word, member, asked)).collect(),
+                    ..command.clone()
+                }
+            }),
         };
         let Some(command) = command else { end_run("an upgrade has removed a test or a health check; keep them") };
         if task == Task::Suite(0) && self.state.program.is_idle {
             self.machine.world.runners.state = RunnerState::Loading(id);
         }
         let selection = match task {
-            Task::Healthcheck => None,
+            Task::Healthcheck | Task::Membership(..) => None,
             Task::Test(index) | Task::Suite(index) => self.state.program.selections.get(index).and_then(Option::as_ref),
         };
-        let started = self.state.commands.start((id, task), (command, selection), wall, &mut self.machine);
+        let started = self.state.commands.start((id, task), (&command, selection), wall, &mut self.machine);
         started.unwrap_or_else(|why| end_run(format!("on {}, {why}", self.machine.world.name)));
     }
 

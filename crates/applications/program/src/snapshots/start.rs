@@ -22,6 +22,7 @@ pub(crate) fn start(
     (world.processors, world.lag) = (program.processors, 0);
     (world.log.files, world.log.patterns) = (program.logs.clone(), program.facts.clone());
     world.log.begin_program(program.is_of_store);
+    world.log.reports_leaders = !program.servers.is_empty();
     world.log.secrets = program.secrets.clone();
     world.log.has_terminal = program.command.container.has_terminal;
     let in_full = Start { at: now, jump: 0, listener: None };

@@ -156,10 +156,9 @@ impl Running {
         if self.task == Task::Suite(0) {
             world.runners.state = RunnerState::Running;
         }
-        let tests =
-            Box::new(if self.task == Task::Healthcheck { Report::default() } else { self.take_results(exit, world) });
+        let tests = Box::new(if self.task.is_test() { self.take_results(exit, world) } else { Report::default() });
         world.log.close_line(Source::Command(self.id), (Time(world.sockets.now), world.sockets.me()));
-        if self.task != Task::Healthcheck {
+        if self.task.is_test() {
             tests.tests.iter().for_each(|test| capture_result(self.id, test));
             capture_command(self.id, self.since, Some(Time(world.sockets.now)), exit != Some(Exit::Code(0)));
         }
@@ -176,6 +175,9 @@ impl Running {
                 // A test's name cannot have brackets. In a message, a word with a digit counts as a value.
                 report.case = TestCase::in_output(&replace_placeholders(&masked, &mut |_| Some("secret0".to_owned())));
             }
+        } else if matches!(self.task, Task::Membership(..)) {
+            let output = world.log.secrets.mask(&String::from_utf8_lossy(end));
+            output.trim().lines().next_back().unwrap_or_default().clone_into(&mut report.last_output);
         }
         world.log.facts.push(Event::CommandEnded(report).into());
     }
@@ -207,7 +209,7 @@ impl Commands {
         }
         let since = machine.world.sockets.now;
         let mut earlier_reports = BTreeMap::new();
-        if task != Task::Healthcheck {
+        if task.is_test() {
             capture_command(id, since, None, false);
             earlier_reports.extend(written_reports(machine.world.files()).map(|(_, file, modified)| (file, modified)));
         }

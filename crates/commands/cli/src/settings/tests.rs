@@ -46,7 +46,7 @@ fn zero_removes_the_faults_of_the_kind() {
 
 #[test]
 fn one_setting_is_enough_for_any_kind_of_fault() {
-    for kind in FaultKind::ALL.iter().filter(|kind| ![FaultKind::Request, FaultKind::Jitter].contains(kind)) {
+    for kind in FaultKind::ALL.iter().filter(|kind| **kind != FaultKind::Jitter && !kind.is_orchestrated()) {
         let least = json!({ "seedstorm": 1, "protocol": "any" });
         let (scenario, _) = changed(least, &[(&format!("faults.{kind}.every"), "1s")]).unwrap();
         let resolved = Document::parse(&scenario.to_string()).unwrap().resolve(Seed(0));

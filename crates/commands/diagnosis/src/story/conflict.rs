@@ -2,6 +2,7 @@
 
 use seedstorm_account::Kind;
 use seedstorm_account::difference::Cause;
+use seedstorm_base::time::Time;
 use seedstorm_cli::report::run::conflict;
 use seedstorm_cli::report::run::excerpt::format_instant;
 use seedstorm_cli::report::terminal::plural;
@@ -20,6 +21,16 @@ impl Telling<'_> {
         let place = Label::Wrong.position_in(&rows).map_or(rows.len(), |it| it + 1);
         rows.insert(place, Label::Faults.row(self.concurrent_faults()));
         rows
+    }
+
+    /// The last leaders of a store until this time, if any are known.
+    pub(super) fn leaders_row(&self, until: Time) -> Option<(String, String)> {
+        let leaders = self.diagnosis.failing.leaders().filter(|&(_, at)| at <= until);
+        let mut all: Vec<String> =
+            leaders.map(|(node, at)| format!("{} from {}", self.names.of(node), format_instant(at))).collect();
+        let earlier = all.len().saturating_sub(self.extent.faults + 1);
+        all.splice(..earlier, (earlier > 0).then(|| plural(earlier as u64, "earlier one")));
+        (!all.is_empty()).then(|| Label::Leaders.row(all.join(", ")))
     }
 
     /// The faults at the time of the conflict, one in each line.
@@ -66,6 +77,7 @@ impl Telling<'_> {
             (Reason::Missing | Reason::MissingEverywhere, _) => "it found no value",
             (Reason::Stale, _) => "it returned an older value",
             (Reason::Incomplete, _) => "it lacks an acknowledged write",
+            (Reason::Repeated, _) => "it has an append twice",
             (Reason::Unwritten, _) => "nobody wrote this value",
             (Reason::OtherKey, _) => "it returned the value of another key",
             (Reason::Reverted, _) => "it contradicts an earlier read",

@@ -37,6 +37,16 @@ pub(crate) struct Args {
     /// The request that sets {key} to {new} if its value is {old}
     #[arg(long, value_name = "REQUEST", requires = "put")]
     pub(super) cas: Option<String>,
+    /// The request that appends {value} to {key}. It shows writes that are applied twice, or lost before an overwrite
+    #[arg(long, value_name = "REQUEST", requires = "put")]
+    pub(super) append: Option<String>,
+    /// A command that removes the node with {port} or {name} through the one with the port {leader}. It must exit with 0
+    /// only if that is committed, because the node then loses its disk
+    #[arg(long, value_name = "COMMAND", requires_all = ["put", "add"])]
+    pub(super) remove: Option<String>,
+    /// The command that adds such a node again. If the node's start line names $REJOIN, that gets the last line of output
+    #[arg(long, value_name = "COMMAND", requires = "remove")]
+    pub(super) add: Option<String>,
     /// A header of each HTTP request, such as 'X-Token: $TOKEN'; can be repeated
     #[arg(long, value_name = "NAME: VALUE", requires = "put")]
     pub(super) header: Vec<String>,
@@ -88,6 +98,7 @@ const EXAMPLES: &str = r#"Examples:
     --put 'POST /kv/{key} {"value": "{value}"}' --get 'GET /kv/{key}'
   seedstorm cluster Procfile --ports 7000,7001,7002 --put 'SET {key} {value}' --get 'GET {key}'
   seedstorm cluster Procfile --ports 7000,7001,7002 \
-    --put './ctl --port {port} put {key} {value}' --get './ctl --port {port} get {key}'
+    --put './ctl --port {port} put {key} {value}' --get './ctl --port {port} get {key}' \
+    --remove './ctl --port {leader} remove {port}' --add './ctl --port {port} join {leader}'
 
 `seedstorm guide cluster` has a tutorial."#;

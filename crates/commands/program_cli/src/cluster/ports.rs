@@ -127,6 +127,9 @@ fn command_with(args: &Args, cluster: &Cluster, ports: &[u16]) -> String {
     option("--put", args.put.as_deref().unwrap_or("PUT /kv/{key} {value}"));
     option("--get", args.get.as_deref().unwrap_or("GET /kv/{key}"));
     args.cas.iter().for_each(|cas| option("--cas", cas));
+    args.append.iter().for_each(|append| option("--append", append));
+    args.remove.iter().for_each(|remove| option("--remove", remove));
+    args.add.iter().for_each(|add| option("--add", add));
     args.header.iter().for_each(|header| option("--header", header));
     args.user.iter().for_each(|user| option("--user", user));
     args.password.iter().for_each(|password| option("--password", password));

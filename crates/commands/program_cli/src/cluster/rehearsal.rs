@@ -1,6 +1,6 @@
 //! Says what the rehearsal of a store has shown.
 
-use seedstorm_application::store::{Cut, Harm, Probe, Rehearsal};
+use seedstorm_application::store::{Cut, Harm, LeaderRule, Probe, Rehearsal};
 use seedstorm_application::stored;
 use seedstorm_base::rng::Seed;
 use seedstorm_base::time::Span;
@@ -63,5 +63,14 @@ pub(crate) fn notes(completed: &Scenario) -> Vec<String> {
         }
     }
     notes.extend(groups.iter().map(|(outcome, nodes)| format!("rehearsal without {}: {outcome}", nodes.join(" or "))));
+    notes.extend(rehearsal.leader.as_ref().map(|rule| match rule {
+        LeaderRule::Log(phrase) => format!("the leader is the node that last logged the words `{phrase}`"),
+        LeaderRule::Traffic => "the leader is the only node that sends to all others".to_owned(),
+        LeaderRule::Writes => "the leader is the node that acknowledges writes".to_owned(),
+    }));
+    notes.extend(
+        rehearsal.replaced.as_ref().map(|node| format!("rehearsal: {node} was removed, wiped and added again")),
+    );
+    notes.extend(rehearsal.founder.as_ref().map(|node| format!("{node} is never removed, because its line starts a new store on an empty disk; to change that, use $REJOIN in it")));
     notes
 }

@@ -2,9 +2,8 @@
 
 use std::slice::from_ref;
 
-use seedstorm_application::cluster_faults::{MIXTURES, has_cold_starts};
 use seedstorm_application::settings::Failover;
-use seedstorm_application::store::FAILED_OVER;
+use seedstorm_application::store::{FAILED_OVER, NODE_REJOINED};
 use seedstorm_base::digits::plural;
 use seedstorm_campaign::campaign::answer::Needs;
 use seedstorm_campaign::campaign::{CampaignVerdict, Finding, ScenarioResults};
@@ -36,11 +35,12 @@ pub(crate) fn limits(scenario: &ScenarioResults) -> Vec<Limit> {
         (lacks(&[FaultKind::Kill, FaultKind::Terminate, FaultKind::Crash, FaultKind::Power]), "restarts"),
         (lacks(&[FaultKind::Crash, FaultKind::Power]), "power failures"),
         (!mixtures.is_empty(), &mixtures),
-        (lacks(&[FaultKind::Start, FaultKind::Retire]), "membership changes"),
+        (lacks(&[FaultKind::Start, FaultKind::Retire, FaultKind::Membership]), "membership changes (--remove, --add)"),
         (lacks(&[FaultKind::Damage]), "damaged disks"),
         (lacks(&[FaultKind::DiskFull]), "full disks"),
         (lacks(&[FaultKind::Drift, FaultKind::Jump]), "wrong clocks"),
         (*checks_reads && !has_cas, "compare-and-set (--cas)"),
+        (*checks_reads && !store.has_append, "appends (--append)"),
         (true, "other requests of the store"),
     ];
     let untried: Vec<&str> = untried.into_iter().filter_map(|(is_untried, what)| is_untried.then_some(what)).collect();
@@ -49,6 +49,8 @@ pub(crate) fn limits(scenario: &ScenarioResults) -> Vec<Limit> {
         store.rehearsal.iter().filter(|it| !it.loses_large_values).find_map(|it| it.refusal_of_large_value.as_ref());
     let small_values = |refusal| format!("a put of 1 kB was refused, so clients wrote only small values: {refusal}");
     limits.extend(refusal.map(|refusal| Limit::note("note", small_values(refusal))));
+    let lacks_leader = store.rehearsal.as_ref().is_some_and(|it| it.leader.is_none() && !store.has_one_server);
+    limits.extend(lacks_leader.then(|| Limit::note("note", "no leader was found, so no fault was aimed at one")));
     limits.extend([Limit::note("not tried", untried.join(", ")), Limit::note("advice", SMALL_LOG)]);
     limits
 }
@@ -93,18 +95,29 @@ pub(crate) fn failovers(scenarios: &[ScenarioResults]) -> Option<String> {
     each.reduce(|one, other| format!("{one}, {other}"))
 }
 
-/// What a pass ends with: the failovers, and the mixtures that no seed has had.
+/// What a pass ends with: the failovers, the changes of membership, and the mixtures that no seed has had.
 pub(crate) fn clauses(scenario: &ScenarioResults) -> String {
     let Some(store) = store_of(scenario).filter(|_| scenario.verdict() == CampaignVerdict::Holds) else {
         return String::new();
     };
     let untried = untried_mixtures(store, scenario).map(|mixtures| format!("{mixtures} not tried"));
-    failovers(from_ref(scenario)).into_iter().chain(untried).flat_map(|clause| ["; ".to_owned(), clause]).collect()
+    let has_commands = store.rehearsal.as_ref().is_some_and(|rehearsal| rehearsal.replaced.is_some());
+    let changes = has_commands.then(|| match scenario.tally.facts.get(NODE_REJOINED) {
+        Some(&count) => format!("{} removed and rejoined", plural(count, "node")),
+        None => "no change of membership was completed".to_owned(),
+    });
+    failovers(from_ref(scenario))
+        .into_iter()
+        .chain(changes)
+        .chain(untried)
+        .flat_map(|clause| ["; ".to_owned(), clause])
+        .collect()
 }
 
 fn untried_mixtures(store: &StoreTest, scenario: &ScenarioResults) -> Option<String> {
-    let untried = MIXTURES.saturating_sub(scenario.tally.runs);
-    (store.has_mixtures && untried > 0).then(|| format!("{untried} of the {MIXTURES} mixtures of faults"))
+    let [tried, all] = [scenario.tally.runs, u64::MAX].map(|seeds| store.mixtures().among_first(seeds));
+    let untried = all - tried;
+    (store.has_mixtures && untried > 0).then(|| format!("{untried} of the {all} mixtures of faults"))
 }
 
 /// How to look for other bugs, if the store may not promise what this finding violates.
@@ -115,7 +128,10 @@ pub(crate) fn advice(finding: &Finding, scenario: &ScenarioResults) -> Option<&'
             "the nodes are not connected: in the trial run, two of them never got each other's writes; check how they join",
         );
     }
-    if finding.shape.fault == FailureKind::Liveness && store.kills_all && has_cold_starts(finding.first.seed) {
+    if finding.shape.fault == FailureKind::Liveness
+        && store.kills_all
+        && store.mixtures().has_cold_starts(finding.first.seed)
+    {
         return Some(
             "this seed restarts all nodes together; if the store needs an operator after that, use `--no-cold-starts` \
              (in a scenario, add `cold_start` to `exempt`)",

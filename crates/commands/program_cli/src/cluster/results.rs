@@ -1,5 +1,6 @@
 //! What the test of a replicated store looks at, so that its verdict can say what it does not.
 
+use seedstorm_application::cluster_faults::Mixtures;
 use seedstorm_application::settings::{Failover, FaultLevel};
 use seedstorm_application::spec::{CLIENT_GROUP, COLD_START, GROUPS, PROTOCOL};
 use seedstorm_application::store::{Answers, Rehearsal};
@@ -49,6 +50,9 @@ pub(crate) struct StoreTest {
     pub(crate) checks_reads: bool,
     /// Whether it has a request for compare-and-set.
     pub(crate) has_cas: bool,
+    /// Whether it has one for appends.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_append: bool,
     /// Whether its seeds take turns among the mixtures of the level `cluster`.
     pub(crate) has_mixtures: bool,
     /// The services to which clients send no requests.
@@ -71,6 +75,10 @@ pub(crate) struct StoreTest {
 }
 
 impl StoreTest {
+    pub(crate) fn mixtures(&self) -> Mixtures {
+        Mixtures::of(self.rehearsal.as_deref())
+    }
+
     /// The test that a scenario states, if it is one of a store.
     pub(crate) fn of(document: &Document) -> Option<Self> {
         if document.protocol() != Some(PROTOCOL) {
@@ -93,6 +101,7 @@ impl StoreTest {
         Some(Self {
             checks_reads: promise != Some(Promise::Durable),
             has_cas: requests.cas.is_some(),
+            has_append: requests.append.is_some(),
             has_mixtures: settings.fault_level == Some(FaultLevel::Cluster),
             unasked,
             has_one_server: scenario.nodes.layout(GROUPS).is_ok_and(|layout| settings.server_nodes(&layout).len() == 1),

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use seedstorm_application::secrets::Syntax;
-use seedstorm_application::settings::{RequestKind, StoreRequests, command_words};
+use seedstorm_application::settings::{MembershipCommands, RequestKind, StoreRequests, command_words};
 use seedstorm_application::spec::{COLD_START, PROTOCOL};
 use seedstorm_application::stored::project_path;
 use seedstorm_base::atomic_file::parent_directory;
@@ -33,6 +33,9 @@ pub(super) fn option_of(path: &str) -> Option<&'static str> {
         ("requests.put", "--put"),
         ("requests.get", "--get"),
         ("requests.cas", "--cas"),
+        ("requests.append", "--append"),
+        ("membership.remove", "--remove"),
+        ("membership.add", "--add"),
         ("requests.headers", "--header"),
         ("requests.password", "--password"),
         ("requests.acknowledged", "--acknowledged"),
@@ -73,12 +76,17 @@ impl Args {
             put: self.put.clone()?,
             get: self.get.clone()?,
             cas: self.cas.clone(),
+            append: self.append.clone(),
             acknowledged: self.acknowledged.clone(),
             missing: self.missing.clone(),
             headers: headers(self.header.iter().map(String::as_str)),
             user: self.user.clone(),
             password: self.password.clone(),
         })
+    }
+
+    pub(super) fn membership(&self) -> Option<MembershipCommands> {
+        Some(MembershipCommands { remove: self.remove.clone()?, add: self.add.clone()? })
     }
 
     /// The options that can have variables and credentials.
@@ -91,6 +99,9 @@ impl Args {
             ("--put", self.put.as_slice(), of_requests),
             ("--get", self.get.as_slice(), of_requests),
             ("--cas", self.cas.as_slice(), of_requests),
+            ("--append", self.append.as_slice(), of_requests),
+            ("--remove", self.remove.as_slice(), Syntax::Command),
+            ("--add", self.add.as_slice(), Syntax::Command),
             ("--setup", &self.setup, Syntax::Command),
         ];
         let each = options.into_iter().flat_map(|(option, texts, syntax)| {
@@ -105,7 +116,11 @@ impl Args {
 
     /// The requests that are commands.
     pub(super) fn client_lines(&self) -> impl Iterator<Item = &str> {
-        [&self.put, &self.get, &self.cas].into_iter().flatten().filter(|_| self.has_commands()).map(String::as_str)
+        [&self.put, &self.get, &self.cas, &self.append]
+            .into_iter()
+            .flatten()
+            .filter(|_| self.has_commands())
+            .map(String::as_str)
     }
 
     fn workload(&self, yaml: &mut Yaml) {
@@ -115,7 +130,7 @@ impl Args {
         yaml.entry(1, "ops", if self.has_commands() { OPERATIONS_BY_COMMANDS } else { OPERATIONS });
         if self.promise != "durable" {
             yaml.entry(1, "keys", 4);
-            yaml.entry(1, "appends", 0);
+            yaml.entry(1, "appends", if self.append.is_some() { 4 } else { 0 });
             yaml.entry(1, "cas", if self.cas.is_some() { 2 } else { 0 });
         }
         yaml.entry(1, "value_bytes", json!({ "one_of": [8, 8, 1000] }));
@@ -164,6 +179,11 @@ impl Cluster {
         yaml.optional(depth + 2, "password", args.password.as_deref().map(|password| self.inputs.conceal(password)));
         yaml.optional(depth + 2, "acknowledged", requests.acknowledged);
         yaml.optional(depth + 2, "missing", requests.missing);
+        if let Some(commands) = args.membership() {
+            yaml.section(depth, "membership");
+            yaml.entry(depth + 1, "remove", command(self.inputs.conceal(&commands.remove)));
+            yaml.entry(depth + 1, "add", command(self.inputs.conceal(&commands.add)));
+        }
         yaml.entry(depth, "fault_level", "cluster");
         yaml.optional(depth, "failover", args.failover.map(String::from));
         let exempt: &[&str] = match (args.no_restarts, args.no_power_failures) {
@@ -211,7 +231,8 @@ impl Cluster {
 
     /// Adds what the machines get of this one: files, programs and variables. Returns the variables.
     fn add_host(&self, launch: &Launch, args: &Args, yaml: &mut Yaml) -> BTreeMap<String, String> {
-        let lines = || self.lines().chain(args.client_lines()).chain(args.setup.iter().map(String::as_str));
+        let others = || args.setup.iter().chain(&args.remove).chain(&args.add).map(String::as_str);
+        let lines = || self.lines().chain(args.client_lines()).chain(others());
         let with = |variables: &BTreeMap<String, String>| Commands {
             lines: lines().map(|line| StoreInputs::expand(line, variables)).collect(),
             directory: &launch.directory,

@@ -22,7 +22,7 @@ pub(super) fn check(scenario: &Scenario, protocol: &str, has: [bool; 3]) -> Resu
     let refuse = |path: &str, what: &str| {
         let choices: Vec<&str> = FaultKind::ALL
             .iter()
-            .filter(|&&kind| reaches(kind) && kind != FaultKind::Request)
+            .filter(|&&kind| reaches(kind) && !kind.is_orchestrated())
             .map(|kind| kind.name())
             .collect();
         let message = format!(
@@ -67,10 +67,9 @@ pub(super) fn refuse_request_faults(scenario: &Scenario, protocol: &str) -> Resu
         let message = format!("a fault of {protocol} cannot wait for a test, a request or a service; use a fact");
         return Err(ScenarioError::new(path, message));
     }
-    let Some(n) = scenario.faults.timeline.iter().position(|entry| entry.kind.request().is_some()) else {
-        return Ok(());
-    };
-    let message = format!("request applies only to unmodified binaries, not to the nodes of {protocol}; remove it");
+    let mut kinds = scenario.faults.timeline.iter().map(|entry| entry.kind.kind()).enumerate();
+    let Some((n, kind)) = kinds.find(|(_, kind)| kind.is_orchestrated()) else { return Ok(()) };
+    let message = format!("{kind} applies only to unmodified binaries, not to the nodes of {protocol}; remove it");
     Err(ScenarioError::new(format!("faults.timeline[{n}].kind"), message))
 }
 

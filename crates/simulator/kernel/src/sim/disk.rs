@@ -309,7 +309,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             self.properties.on_history(self.now, &self.clients.history, &mut self.property_results);
             self.property_results.note_data_loss(crash.lost_disk);
         }
-        self.world_event(&WorldEvent::Crash { node, lost_disk: crash.lost_disk });
+        self.world_event(&WorldEvent::Crash { node, lost_disk: crash.lost_disk || crash.wiped });
     }
 
     /// Returns what the operating system sends for a process that is killed.

@@ -81,7 +81,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     }
 
     #[inline(never)]
-    fn fact(&mut self, node: NodeId, fact: &P::Fact) {
+    pub(super) fn fact(&mut self, node: NodeId, fact: &P::Fact) {
         let at = EventContext { now: self.now, node, life: self.nodes.0[node.index()].life };
         if self.recorder.is_some() {
             self.record_fact(at, fact);

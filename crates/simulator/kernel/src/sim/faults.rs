@@ -102,8 +102,8 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             return self.no_effect(entry, "the previous fault of its kind is still active");
         }
         let late = match &self.entry(entry).who {
-            Target::Role(role) => Some(self.node_with_role(role, |_| true).map(|(node, _)| node)),
-            Target::Fact(fact) => Some(self.facts.counts.last(fact)),
+            Target::Role(role) => Some(self.nodes_with_role(role)),
+            Target::Fact(fact) => Some(self.facts.counts.last(fact).into_iter().collect()),
             _ => None,
         };
         let cluster = Cluster {
@@ -122,6 +122,12 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
                 self.checkpoint_if_due();
             }
         }
+    }
+
+    fn nodes_with_role(&self, role: &str) -> NodeSet {
+        let of_orchestrator = self.orchestrator().and_then(|it| it.nodes_with_role(role));
+        of_orchestrator
+            .unwrap_or_else(|| self.node_with_role(role, |_| true).into_iter().map(|(node, _)| node).collect())
     }
 
     pub(super) fn apply_fault(&mut self, entry: u32, nodes: &NodeSet, fault: &Fault) {
@@ -178,6 +184,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             Fault::Duplicate { links, odds } => self.apply_to_links(entry, links, LinkEffect::Repeat(*odds)),
             // The orchestrator applies it.
             Fault::Request(_) => {}
+            Fault::Membership {} => self.change_membership(entry, nodes),
         }
     }
 

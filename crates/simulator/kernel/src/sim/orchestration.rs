@@ -1,15 +1,19 @@
 //! Runs the [orchestrator](Orchestrator) of an application, and carries out its actions.
 
 use super::Sim;
+use super::disk::CrashEffect;
 use super::event::Event;
 use super::node::Status;
 use super::outcome::{Ending, Liveness, Outcome};
 use super::trace::RecordKind;
+use crate::capture;
 use seedstorm_base::ids::{NodeId, NodeSet};
-use seedstorm_base::time::Time;
+use seedstorm_base::time::{Span, Time};
+use seedstorm_model::fault::Unsynced;
 use seedstorm_model::fault::trigger::Unreached;
 use seedstorm_model::orchestrator::{Action, Conclusion, Orchestrator, Transit};
 use seedstorm_model::process::Process;
+use seedstorm_model::process::capture::{LifecycleEvent, NodeEvent};
 use seedstorm_model::process::turn::Input;
 use seedstorm_model::property::{EventContext, Properties, Violation, WorldEvent};
 use seedstorm_model::workload::Workload;
@@ -151,6 +155,8 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
                     self.network.replace_orchestrated_cuts(cuts);
                     self.world_event(&event);
                 }
+                Action::Reboot { node, is_wiped } => self.reboot(node, is_wiped),
+                Action::Report { node, name, event } => self.report_for(node, name, event),
                 Action::Heal => self.shorten_safety_phase(now),
                 Action::HealAfterActiveFaults => {
                     let last_end = self.faults.active_ends().into_iter().map(|(_, ends)| ends).max();
@@ -165,6 +171,29 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
                     self.end_early(Ending::Liveness, &property, evidence);
                 }
             }
+        }
+    }
+
+    fn reboot(&mut self, node: NodeId, wiped: bool) {
+        if matches!(self.nodes.0[node.index()].status, Status::Up | Status::Down) {
+            let machine = Some((Unsynced::All, self.plan.entry_rng("reboot")));
+            self.take_down(node, CrashEffect { machine, down: Some(Span::ZERO), wiped, lost_disk: false });
+        }
+    }
+
+    fn report_for(&mut self, node: NodeId, name: &str, event: LifecycleEvent) {
+        let Some(fact) = self.orchestrator().and_then(|it| it.fact_named(name)) else { return };
+        capture::report_at(self.now, node, NodeEvent::Lifecycle { fact: format!("{fact:?}"), event });
+        self.fact(node, &fact);
+    }
+
+    /// Applies a fault that changes the membership of a store.
+    pub(super) fn change_membership(&mut self, entry: u32, nodes: &NodeSet) {
+        let (now, mut result) = (self.now, Err("no store runs"));
+        self.tell_orchestrator(|it| result = it.change_membership(now, nodes));
+        match result {
+            Ok(()) => nodes.iter().for_each(|node| self.took_effect(entry, Some(node))),
+            Err(why) => self.no_effect(entry, why),
         }
     }
 

@@ -197,6 +197,9 @@ pub enum Fault {
     /// One call between two services goes wrong. The entry needs no `at`, and takes no `who`. Its `after` can only
     /// name a test. Only for unmodified binaries.
     Request(RequestFault),
+    /// The nodes are removed from a replicated store. Each one whose removal has committed loses its disk, and is added
+    /// again. Only for unmodified binaries with the setting `membership`.
+    Membership {},
 }
 
 /// That of Docker.
@@ -241,6 +244,7 @@ impl Fault {
             Self::Preempt { .. } => FaultKind::Preempt,
             Self::Jitter(_) => FaultKind::Jitter,
             Self::Request(_) => FaultKind::Request,
+            Self::Membership {} => FaultKind::Membership,
             Self::NewAddress {} => FaultKind::NewAddress,
         }
     }

@@ -110,6 +110,9 @@ fault_kinds! {
     /// One HTTP request, SQL statement or Redis command meets an outage, a lost reply, a duplicate, silence or a kill.
     /// Only in a `timeline`, and only for unmodified binaries.
     Request = "request",
+    /// Nodes of a replicated store are removed from it, lose their disks, and are added again. Only in a `timeline`,
+    /// and only with the setting `membership`.
+    Membership = "membership",
 }
 
 impl FaultKind {
@@ -129,6 +132,12 @@ impl FaultKind {
     #[must_use]
     pub const fn needs_sockets(self) -> bool {
         matches!(self, Self::Dns | Self::Reset | Self::Terminate | Self::KillChild | Self::NewAddress)
+    }
+
+    /// Whether only a timeline can have it, and the orchestrator of unmodified binaries applies it.
+    #[must_use]
+    pub const fn is_orchestrated(self) -> bool {
+        matches!(self, Self::Request | Self::Membership)
     }
 
     /// Whether it affects links instead of nodes.

@@ -20,11 +20,14 @@ pub struct Links {
     /// Makes the fault flap: it is on for this long, then off for this long, and so on.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub flaps: Option<Span>,
+    /// The nodes whose links the shape leaves alone, such as those of clients.
+    #[serde(skip_serializing_if = "NodeSet::is_empty")]
+    pub spares: NodeSet,
 }
 
 impl Default for Links {
     fn default() -> Self {
-        Self { shape: Shape::All, cut: Vec::new(), flaps: None }
+        Self { shape: Shape::All, cut: Vec::new(), flaps: None, spares: NodeSet::new() }
     }
 }
 

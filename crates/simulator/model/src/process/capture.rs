@@ -117,6 +117,12 @@ pub enum LifecycleEvent {
     Killed(i32),
     /// Something that only the orchestrator needs, such as the end of a health check.
     Internal,
+    /// It has become the leader of a store.
+    Leads,
+    /// A store has removed it.
+    Removed,
+    /// It is a member of that store again.
+    Rejoined,
 }
 
 /// A TCP segment or a UDP datagram.

@@ -70,7 +70,9 @@ impl Selection<'_> {
                 Difference::Acknowledged
             }
             Reason::Refused => Difference::Refused,
-            Reason::Unwritten | Reason::OtherKey | Reason::Reverted | Reason::Other => Difference::Context,
+            Reason::Repeated | Reason::Unwritten | Reason::OtherKey | Reason::Reverted | Reason::Other => {
+                Difference::Context
+            }
         };
         let write = conflict.write.as_ref().and_then(|write| self.mark(write, of_write, 0));
         let usual = passing.zip(entry(&conflict.wrong)).and_then(|(passing, wrong)| passing.counterpart(wrong));

@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 
-use seedstorm_application::event::{Event, Order, Recovery, StoreEvent, StoreOrder};
+use seedstorm_application::event::{Event, Order, Presence, Recovery, StoreEvent, StoreOrder};
 use seedstorm_application::secrets::Secrets;
 use seedstorm_application::settings::{Settings, StoreRequests};
 use seedstorm_application::store::{FAILED_OVER, Rehearsal, SERVED_WITHOUT_NODE};
@@ -143,8 +143,16 @@ impl StoreClients {
                     requester.store.report(StoreEvent::Probed(result));
                 });
             }
-            StoreOrder::Exempt(node) => {
-                place_of(node).into_iter().for_each(|place| self.store.standings.borrow_mut()[place].is_exempt = true);
+            StoreOrder::Expect(node, presence) => {
+                place_of(node)
+                    .into_iter()
+                    .for_each(|place| self.store.standings.borrow_mut()[place].presence = presence);
+            }
+            StoreOrder::Examine(node) => {
+                let Some(place) = place_of(node) else { return };
+                self.start(random, async move |requester| {
+                    requester.store.report(StoreEvent::IsAlone(requester.is_alone(place).await));
+                });
             }
             StoreOrder::Recover(within) => {
                 let recovery = Rc::clone(&self.recovery);
@@ -185,7 +193,9 @@ impl StoreClients {
 
         for Asked { place, is_read, result } in self.store.results.take() {
             let server: (NodeId, &str) = (channel.servers[place].node, &channel.servers[place].name);
-            records.add(server, is_read && all_read, result);
+            if self.store.presence(place) == Presence::Member {
+                records.add(server, is_read && all_read, result);
+            }
         }
         if let Transport::Sockets(network) = &channel.transport {
             network.close_disturbed();

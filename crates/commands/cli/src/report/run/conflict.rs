@@ -32,6 +32,7 @@ pub(crate) fn sentence(Conflict { reason, write, earlier_read, wrong, .. }: &Con
         Reason::Incomplete => lacks("found a value without it"),
         Reason::MissingEverywhere => format!("the acknowledged write of {key} is on no node"),
         Reason::Refused => format!("{subject} found the value of a write of {key} that the store had refused"),
+        Reason::Repeated => format!("{subject} found this append twice in {key}"),
         Reason::Unwritten => format!("nobody wrote the value that {subject} found in {key}"),
         Reason::OtherKey => format!("nobody wrote this value to {key}; it belongs to another key"),
         Reason::Reverted => format!(

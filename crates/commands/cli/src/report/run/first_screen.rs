@@ -185,7 +185,7 @@ fn has_own_words(label: Label) -> bool {
 
 /// Whether a row has the verdict of a checker, or the operations of a store that are impossible together.
 fn says_what_is_wrong(label: Label) -> bool {
-    matches!(label, Label::Why | Label::Write | Label::Read | Label::Wrong | Label::Faults)
+    matches!(label, Label::Why | Label::Write | Label::Read | Label::Wrong | Label::Faults | Label::Leaders)
 }
 
 /// Divides the messages and the effects into those that fit into `height` lines, and the rest.

@@ -35,7 +35,7 @@ impl Faults {
         &mut self,
         entry: u32,
         now: Time,
-        late: Option<Option<NodeId>>,
+        late: Option<NodeSet>,
         cluster: &Cluster<'_>,
     ) -> Result<Begun, &'static str> {
         let planned = &cluster.plan.timeline[entry as usize];
@@ -78,21 +78,19 @@ impl Faults {
 }
 
 /// Resolves the target and the links of an entry. This uses the same rule, and the same random draws, as for entries
-/// that are drawn before the run. `late` is the node of a target that only the run can tell, if it is one: `None`
-/// within it means that there is no such node. Returns `None` if the entry has no target.
+/// that are drawn before the run. `late` has the nodes of a target that only the run can tell, if it is one. Returns
+/// `None` if the entry has no target.
 fn bind(
     mut entry: FaultEntry,
-    late: Option<Option<NodeId>>,
+    late: Option<NodeSet>,
     &Cluster { plan, layout, zones, .. }: &Cluster<'_>,
 ) -> Option<FaultEntry> {
-    match late {
-        Some(Some(node)) => entry.who = Target::node(node),
+    if let Some(nodes) = late {
         // Entries with explicit links need no target.
-        Some(None) if entry.kind.links().is_some_and(|links| !links.cut.is_empty()) => {
-            entry.who = Target::Nodes(NodeSet::new());
+        if nodes.is_empty() && entry.kind.links().is_none_or(|links| links.cut.is_empty()) {
+            return None;
         }
-        Some(None) => return None,
-        None => {}
+        entry.who = Target::Nodes(nodes);
     }
     let key = plan.entry_rng(&entry.id);
     let bound = Targets::new(layout, zones, plan.budgets.durability.as_ref()).bind(entry, key);

@@ -60,7 +60,10 @@ impl<'a> Targets<'a> {
                     let around = self.resolve(&entry.who, kind, key);
                     match &entry.who {
                         Target::LinksBetween(groups) => self.link_groups(groups, links, key),
-                        _ => links.cut = cuts_around(links.shape, &around, &self.all_nodes, key),
+                        _ if links.spares.is_empty() => {
+                            links.cut = cuts_around(links.shape, &around, &self.all_nodes, key)
+                        }
+                        _ => links.cut = cuts_around(links.shape, &around, &self.all_nodes.without(&links.spares), key),
                     }
                     entry.who = Target::Nodes(around);
                 }
@@ -200,7 +203,7 @@ pub(super) fn draw_links(shapes: &[Shape], flaps: Option<&Distribution>, lasts: 
     let drawn = || flaps.map_or_else(|| half_period(lasts), |flaps| flaps.sample(key.fold_in_str("flaps").bits()));
     // A half-period of zero would flap for ever within one instant.
     let flaps = (shape == Shape::Flapping).then(|| drawn().max(Span::us(1)));
-    Links { shape, cut: Vec::new(), flaps }
+    Links { shape, flaps, ..Links::default() }
 }
 
 /// The default half-period of a flapping fault: a tenth of its length. It is never zero, which would flap for ever

@@ -129,7 +129,7 @@ fn of_kind(plan: &FaultPlan, kind: FaultKind) -> Vec<FaultEntry> {
 #[test]
 fn every_kind_is_drawn_and_named() {
     let plans: Vec<FaultPlan> = (0..8).map(|seed| Setting::new().draw(seed, everything())).collect();
-    for &kind in FaultKind::ALL.iter().filter(|&&kind| kind != FaultKind::Request) {
+    for &kind in FaultKind::ALL.iter().filter(|kind| !kind.is_orchestrated()) {
         let entries: Vec<FaultEntry> = plans.iter().flat_map(|plan| of_kind(plan, kind)).collect();
         assert!(!entries.is_empty(), "no {kind}");
         assert!(entries.iter().all(|entry| entry.id.starts_with(&format!("{kind}-"))), "{kind}");
@@ -396,7 +396,7 @@ proptest! {
     fn drawn_plans_are_valid(seed: u64, swarm: bool, members in 1u32..9, spares in 0u32..3, every in 200u64..5_000) {
         let layout = ClusterLayout::new(&[("replica", members, spares)]);
         let mut section = everything();
-        for kind in FaultKind::ALL.iter().filter(|kind| !matches!(kind, FaultKind::Jitter | FaultKind::Request)) {
+        for kind in FaultKind::ALL.iter().filter(|kind| **kind != FaultKind::Jitter && !kind.is_orchestrated()) {
             section[kind.name()]["every"] = Span::ms(every).to_string().into();
         }
         section["swarm"] = swarm.into();

@@ -43,8 +43,10 @@ impl Model for StoreModel {
         }
     }
 
+    /// Some stores do not say which value a key has instead, or how long it is after an append.
     fn fits(seen: &Answer, correct: &Answer) -> bool {
-        seen == correct || matches!((seen, correct), (Answer::Mismatch, Answer::Differs(_)))
+        seen == correct
+            || matches!((seen, correct), (Answer::Mismatch, Answer::Differs(_)) | (Answer::Done, Answer::Length(_)))
     }
 
     fn is_read(op: &Op, answer: Option<&Answer>) -> bool {

@@ -52,6 +52,7 @@ pub(crate) enum Transport {
 pub(super) enum Request<'a> {
     Get { key: &'a str },
     Put { key: &'a str, value: &'a str },
+    Append { key: &'a str, value: &'a str },
     Cas { key: &'a str, old: &'a str, new: &'a str },
 }
 
@@ -116,6 +117,11 @@ impl Channel {
             Request::Put { key, value } => {
                 ("put", self.requests.put.as_str(), vec![("{key}", key), ("{value}", value)])
             }
+            Request::Append { key, value } => (
+                "append",
+                self.requests.append.as_deref().unwrap_or_default(),
+                vec![("{key}", key), ("{value}", value)],
+            ),
             Request::Cas { key, old, new } => (
                 "cas",
                 self.requests.cas.as_deref().unwrap_or_default(),

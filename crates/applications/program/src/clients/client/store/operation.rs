@@ -1,6 +1,6 @@
 //! Carries out one operation of the workload.
 
-use seedstorm_application::event::StoreEvent;
+use seedstorm_application::event::{Presence, StoreEvent};
 use seedstorm_application::store::{self, Rehearsal};
 use seedstorm_base::ids::OpId;
 use seedstorm_base::time::Span;
@@ -32,6 +32,8 @@ pub(super) struct Operation<'a> {
 enum Reading {
     /// The text at the place of the value.
     Value(String),
+    /// The values that were appended to the key.
+    List(Vec<String>),
     Missing,
     /// A successful answer of an unknown form, with this value.
     Unrecognised(String),
@@ -51,6 +53,11 @@ impl Operation<'_> {
             Op::Cas { old, new, .. } if channel.requests.cas.is_some() => {
                 self.write(key, Request::Cas { key, old: &word(old), new: &word(new) }).await
             }
+            Op::Append(_, value) if channel.requests.append.is_some() => {
+                let value = &words.borrow_mut().of(value, 0);
+                self.store.lists.borrow_mut().insert(key.clone());
+                self.write(key, Request::Append { key, value }).await
+            }
             Op::Cas { .. } | Op::Append(..) => Reply::Refused("the program has no such operation"),
         }
     }
@@ -63,7 +70,19 @@ impl Operation<'_> {
         let channel = &self.store.channel;
         let is_patient = self.id.client.0 % PATIENT_EVERY == PATIENT_EVERY - 1 && !self.have_faults_stopped();
         let patience = if is_patient { FOR_EVER } else { self.store.patience() };
-        let result = channel.ask(request, place, patience, &self.draws).await;
+        // A wiped server may be a store of its own until it has rejoined, so its answers say nothing.
+        let is_absent = |place| self.store.presence(place) == Presence::Absent;
+        let absent = |may_have_effect| NoAnswer { may_have_effect, why: "it is not a member".to_owned() };
+        if is_absent(place) {
+            return Err(absent(false));
+        }
+        let mut result = channel.ask(request, place, patience, &self.draws).await;
+        if result
+            .as_ref()
+            .is_ok_and(|response| is_absent(place) || self.store.place_of(response).is_some_and(is_absent))
+        {
+            result = Err(absent(true));
+        }
         self.store.standings.borrow_mut()[place].is_silent = result.is_err();
         // The traffic of a command may be in any protocol, so reports cannot show it.
         if matches!(channel.transport, Transport::Commands(_)) {
@@ -116,6 +135,7 @@ impl Operation<'_> {
                 let place = self.store.place_of(response).unwrap_or(place);
                 next_writers.borrow_mut().insert(self.id.client, place);
                 last_writer.set(Some(place));
+                self.store.report(StoreEvent::Acknowledged(channel.servers[place].node));
                 if matches!(request, Request::Put { .. }) {
                     self.store.last_key.replace(key.to_owned());
                 }
@@ -138,6 +158,7 @@ impl Operation<'_> {
             Request::Put { value, .. } => {
                 (self.store.acknowledges(self.known, &answer).then_some(Answer::Done), Some(value))
             }
+            Request::Append { value, .. } => (answers.has_appended(&answer).then_some(Answer::Done), Some(value)),
             _ => (answers.has_swapped(&answer).map(|it| if it { Answer::Swapped } else { Answer::Mismatch }), None),
         };
         if recognised.is_some() || !self.is_unrecognised(response, &answer) {
@@ -170,6 +191,9 @@ impl Operation<'_> {
         }
         if self.store.missing.is_none() && answers.may_be_missing(&answer) {
             return if self.confirms_absence(key, place).await { Reading::Missing } else { Reading::Nothing };
+        }
+        if let Some(words) = answers.found_list(&answer).filter(|_| self.store.lists.borrow().contains(key)) {
+            return Reading::List(words.into_iter().map(str::to_owned).collect());
         }
         // Some stores put an error in the place of the value, and `curl -s` prints nothing for one without a body.
         let is_error = |found: &store::Found| {
@@ -231,6 +255,11 @@ impl Operation<'_> {
         for place in self.places() {
             match self.read_at(key, place).await {
                 Reading::Value(word) => return self.reply_with(Some(&word)),
+                Reading::List(words) => {
+                    let known = self.store.words.borrow();
+                    let whole: String = words.iter().map(|word| String::from(known.value(word))).collect();
+                    return Reply::Answer(Answer::Value(Some(whole.into())));
+                }
                 Reading::Missing => return self.reply_with(None),
                 Reading::Unrecognised(value) if self.store.last_writer.get() == Some(place) => of_writer = Some(value),
                 Reading::Unrecognised(_) | Reading::Nothing => {}
@@ -257,8 +286,9 @@ impl Operation<'_> {
             }
             match self.read_at(key, place).await {
                 Reading::Value(value) | Reading::Unrecognised(value) => values.push(value),
+                Reading::Missing | Reading::Nothing if self.store.presence(place) != Presence::Member => {}
                 Reading::Missing if standings.borrow()[place].returns_values => lacking.push(place),
-                Reading::Missing | Reading::Nothing => have_all_answered &= !self.known.all_read,
+                Reading::Missing | Reading::List(_) | Reading::Nothing => have_all_answered &= !self.known.all_read,
             }
         }
         // A damaged value on one server is a violation, whatever the others have.

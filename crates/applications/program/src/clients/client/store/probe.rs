@@ -2,7 +2,7 @@
 
 use std::cell::{Cell, RefCell};
 
-use seedstorm_application::event::StoreEvent;
+use seedstorm_application::event::{Presence, StoreEvent};
 use seedstorm_application::store::{Probe, Rehearsal, Sample, Step, Survey};
 use seedstorm_base::time::Span;
 
@@ -170,11 +170,20 @@ impl Requester<'_> {
             on_round(&places);
             let mut have_answered = tasks::all(places.iter().map(answers)).await.into_iter();
             places
-                .retain(|&place| have_answered.next() != Some(true) && !self.store.standings.borrow()[place].is_exempt);
+                .retain(|&place| have_answered.next() != Some(true) && self.store.presence(place) == Presence::Member);
             if !places.is_empty() {
                 self.pause(began).await;
             }
         }
+    }
+
+    /// Whether a server accepts a write that it returns, and that no other one does.
+    pub(super) async fn is_alone(&self, place: usize) -> bool {
+        let write = self.put(&self.store.new_key(), 0, place, PATIENCE).await;
+        let Some(Write { key, value, .. }) = write.filter(|write| write.place == place) else { return false };
+        let others = &self.store.places_from(place)[1..];
+        self.read_back(&key, &value, &[place], PATIENCE).await.is_some()
+            && self.read_back(&key, &value, others, PATIENCE).await.is_none()
     }
 
     /// Samples what the cut-off server answers. `old` is a write from before the cut.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use regex_lite::Regex;
-use seedstorm_application::event::{Event, StoreEvent};
+use seedstorm_application::event::{Event, Presence, StoreEvent};
 use seedstorm_application::store::{Answer, Rehearsal};
 use seedstorm_base::ids::ClientId;
 use seedstorm_base::time::Span;
@@ -28,8 +28,7 @@ pub(super) struct Standing {
     pub(super) is_silent: bool,
     /// Whether it has ever returned a value. Otherwise it may be a follower that calls every key missing.
     pub(super) returns_values: bool,
-    /// Whether it need not recover, because it has stopped for good.
-    pub(super) is_exempt: bool,
+    pub(super) presence: Presence,
 }
 
 /// A request to the server at this place, and its error.
@@ -67,6 +66,8 @@ pub(super) struct Store {
     /// The keys of the first and of the last write that was acknowledged.
     pub(super) first_key: RefCell<String>,
     pub(super) last_key: RefCell<String>,
+    /// The keys that have got an append.
+    pub(super) lists: RefCell<BTreeSet<String>>,
     /// How many keys and values were used for other requests than those of the workload.
     pub(super) own_words: Cell<u32>,
     pub(super) ending: Ending,
@@ -90,6 +91,7 @@ impl Store {
             last_writer: Cell::default(),
             first_key: RefCell::default(),
             last_key: RefCell::default(),
+            lists: RefCell::default(),
             own_words: Cell::default(),
             ending: Ending::default(),
             results: RefCell::default(),
@@ -105,10 +107,17 @@ impl Store {
         self.reports.borrow_mut().push(Event::Store(event).into());
     }
 
-    /// The places of the servers that have not stopped for good, beginning with `first`.
+    /// The places of the servers that are not absent, beginning with `first`.
     pub(super) fn places_from(&self, first: usize) -> Vec<usize> {
-        let (standings, count) = (self.standings.borrow(), self.channel.servers.len());
-        (0..count).map(|step| (first + step) % count).filter(|&place| !standings[place].is_exempt).collect()
+        let count = self.channel.servers.len();
+        (0..count)
+            .map(|step| (first + step) % count)
+            .filter(|&place| self.presence(place) != Presence::Absent)
+            .collect()
+    }
+
+    pub(super) fn presence(&self, place: usize) -> Presence {
+        self.standings.borrow()[place].presence
     }
 
     /// The place of the server that has given a response.

@@ -164,6 +164,29 @@ impl Requester<'_> {
         Ok(())
     }
 
+    /// Appends to one key through each server, and first twice through the one that has accepted a write.
+    async fn sample_appends(&self, writer: usize) -> Result<(), WarmUpFailure> {
+        let (places, key, mut appended) = (self.store.places_from(writer), self.store.new_key(), Vec::new());
+        self.exchanges.take();
+        for (turn, place) in [writer; 2].into_iter().chain(places.iter().copied()).enumerate() {
+            let value = self.store.new_value(0);
+            let response = self.ask(Request::Append { key: &key, value: &value }, place, PATIENCE).await;
+            let is_success = response.as_ref().is_some_and(Response::is_success);
+            let read = if is_success { self.read_back(&key, &value, &places, PATIENCE).await } else { None };
+            let answer = response.map(|response| self.store.answer(&response, &key));
+            let sample = if read.is_some() { Sample::Appended } else { Sample::Refused };
+            answer.into_iter().for_each(|answer| self.add(sample(answer)));
+            appended.push(value);
+            let mut known = Answers::default();
+            known.add(&self.samples.borrow());
+            let is_whole = |read: &Answer| known.found_list(read).is_some_and(|list| list == appended);
+            if turn < 2 && !read.as_ref().is_some_and(is_whole) {
+                return Err(self.problem("append", "a read did not return the appended values in their order"));
+            }
+        }
+        Ok(())
+    }
+
     /// The first answer of each of the three kinds.
     fn examples(&self) -> [String; 3] {
         let mut examples: [Option<Answer>; 3] = Default::default();
@@ -211,10 +234,10 @@ impl Requester<'_> {
             Some(self.problem("get", "a key that was never written has a value"))
         } else if !has_unwritten {
             Some(self.problem("get", "no read of a key without a value got an answer"))
-        } else if store.channel.requests.cas.is_some() {
-            self.sample_cas(writes.first().map_or(writer, |write| write.place)).await.err()
         } else {
-            None
+            let (requests, writer) = (&store.channel.requests, writes.first().map_or(writer, |write| write.place));
+            let of_cas = if requests.cas.is_some() { self.sample_cas(writer).await } else { Ok(()) };
+            of_cas.and(if requests.append.is_some() { self.sample_appends(writer).await } else { Ok(()) }).err()
         };
         let readers = places.iter().zip(&reads).filter(|(_, it)| !it.returned.is_empty());
         let readers: BTreeSet<String> = readers.map(|(&place, _)| store.name(place).to_owned()).collect();

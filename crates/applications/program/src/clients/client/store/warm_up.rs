@@ -1,7 +1,7 @@
 //! Waits until a store accepts writes, before the first fault. Its answers are learned then, unless the rehearsal has
 //! recorded them and they still fit.
 
-use seedstorm_application::event::WarmUpFailure;
+use seedstorm_application::event::{StoreEvent, WarmUpFailure};
 use seedstorm_application::store::{Rehearsal, Sample, Survey};
 use seedstorm_base::time::Span;
 
@@ -72,6 +72,7 @@ impl Requester<'_> {
             standing.returns_values |= known.readers.contains(&server.name);
         }
         store.last_writer.set(Some(write.place));
+        store.report(StoreEvent::Acknowledged(store.channel.servers[write.place].node));
         store.first_key.replace(write.key.clone());
         store.last_key.replace(write.key);
         _ = store.known.set(known);

@@ -1,0 +1,138 @@
+//! Writes the timelines of the mixtures that aim at the leader, or change the membership.
+
+use seedstorm_base::ids::NodeId;
+use seedstorm_base::rng::{RandomSource, RngKey, Seed, Stream};
+use seedstorm_base::time::Span;
+use seedstorm_kernel::scenario::{Scenario, ScenarioError, parse_settings};
+use serde_json::{Value, json};
+
+use super::mixtures::Mixture;
+use crate::presets::is_exposed;
+use crate::spec::{Application, Role};
+use crate::store::{FOLLOWERS, LEADER, LEADER_ELECTED, LEADER_SERVED, Rehearsal};
+
+/// The ids of the entries begin with one of these.
+pub(super) const IDS: [&str; 5] = [CUT_LEADER, CUT_FIRST, CUT_SUCCESSOR, RESTART_OTHERS, MEMBERSHIP];
+const CUT_LEADER: &str = "cut-leader";
+const CUT_FIRST: &str = "cut-old-leader";
+const CUT_SUCCESSOR: &str = "cut-successor";
+const RESTART_OTHERS: &str = "restart-others";
+const MEMBERSHIP: &str = "membership";
+
+/// The shortest cut of a leader that is meant to last until another one serves.
+const SHORTEST_CUT: Span = Span::ms(1_500);
+/// How many of the shortest cuts fit into a run at least.
+const CUTS_IN_RUN: u64 = 6;
+
+struct Timeline<'a> {
+    application: &'a Application,
+    random: Stream,
+    /// When faults may begin, and for how long.
+    start: Span,
+    length: Span,
+    failover: Span,
+    /// The shortest cut that this store notices.
+    cut: Span,
+    entries: Vec<Value>,
+}
+
+impl Timeline<'_> {
+    /// A random time in whole milliseconds.
+    fn between(&mut self, least: Span, most: Span) -> Span {
+        let [least, most] = [least, most].map(|span| span.0 / Span::ms(1).0);
+        Span::ms(least + self.random.below(most - least + 1))
+    }
+
+    fn long_cut(&mut self) -> Span {
+        self.between(self.cut, self.cut.times(2))
+    }
+
+    /// The starts of rounds that take this long at most.
+    fn rounds(&mut self, each: Span) -> Vec<(u64, Span)> {
+        let count = (self.length.0 / each.0).max(1);
+        let start =
+            |round| self.start + Span(self.length.0 / count * round) + self.between(Span::ms(200), Span::ms(800));
+        (1..).zip((0..count).map(start)).collect()
+    }
+
+    /// Isolates the leader. Clients still reach it.
+    fn isolate(&mut self, id: &str, mut entry: Value) {
+        let clients = self.application.services.iter().filter(|service| service.role == Role::Clients);
+        let spares: Vec<NodeId> = clients.map(|service| service.node).collect();
+        entry["kind"] = json!({ "partition": { "links": { "shape": "isolate", "spares": spares } } });
+        (entry["id"], entry["who"]) = (id.into(), json!({ "role": LEADER }));
+        self.entries.push(entry);
+    }
+
+    fn follow_leader(&mut self) {
+        for nth in 1..=2 * self.length.0 / self.cut.0 {
+            let after = json!({ "fact": LEADER_SERVED, "nth": nth, "plus": self.between(Span::ZERO, Span::ms(400)) });
+            let entry = json!({ "after": after, "lasts": self.long_cut() });
+            self.isolate(&format!("{CUT_LEADER}-{nth}"), entry);
+        }
+    }
+
+    /// The first cut ends soon after the election, so that the old leader can stand for the same term.
+    fn hand_over(&mut self, servers: &[NodeId]) {
+        let may_restart = servers.iter().all(|&node| is_exposed(self.application.service(node), "kill"));
+        for (round, at) in self.rounds(self.failover + self.cut.times(2)) {
+            let first = self.between(self.failover, Span(self.failover.0 / 2 * 3)).max(Span::ms(300));
+            self.isolate(&format!("{CUT_FIRST}-{round}"), json!({ "at": at, "lasts": first }));
+            let mut entry = json!({ "at": at, "after": { "fact": LEADER_ELECTED }, "lasts": self.cut });
+            self.isolate(&format!("{CUT_SUCCESSOR}-{round}"), entry.clone());
+            (entry["id"], entry["lasts"]) = (format!("{RESTART_OTHERS}-{round}").into(), json!(Span::ms(1)));
+            (entry["who"], entry["kind"]) = (json!({ "role": FOLLOWERS }), json!({ "kill": {} }));
+            self.entries.extend(may_restart.then_some(entry));
+        }
+    }
+
+    fn change_membership(&mut self, mixture: Mixture, servers: &[NodeId], rehearsal: &Rehearsal) {
+        let founder =
+            servers.iter().find(|&&it| Some(&self.application.service(it).name) == rehearsal.founder.as_ref());
+        let removable: Vec<NodeId> = servers.iter().copied().filter(|node| Some(node) != founder).collect();
+        for (round, mut at) in self.rounds(Span(self.length.0 / 2)) {
+            let drawn = removable[self.random.below(removable.len() as u64) as usize];
+            let who = match mixture {
+                Mixture::Replace => json!(drawn),
+                _ if rehearsal.leader.is_some() => json!({ "role": FOLLOWERS }),
+                _ => json!(Vec::from_iter(servers.iter().filter(|&node| node != founder.unwrap_or(&drawn)))),
+            };
+            if mixture == Mixture::ShrinkIsolated {
+                let entry = json!({ "at": at, "lasts": self.cut + self.long_cut() });
+                self.isolate(&format!("{CUT_LEADER}-{round}"), entry);
+                at += self.between(Span::ms(1), Span::ms(100));
+            }
+            let id = format!("{MEMBERSHIP}-{round}");
+            self.entries.push(json!({ "id": id, "at": at, "who": who, "kind": { "membership": {} } }));
+        }
+    }
+}
+
+/// Adds the entries of a mixture, and makes the run long enough for a store that fails over slowly.
+pub(super) fn add(
+    scenario: &mut Scenario,
+    application: &Application,
+    mixture: Mixture,
+    seed: Seed,
+) -> Result<(), ScenarioError> {
+    let settings = application.shared_settings();
+    let Some(rehearsal) = &settings.rehearsal else { return Ok(()) };
+    let failover = rehearsal.failover_time().unwrap_or_default();
+    let (start, cut) =
+        (scenario.boot.map_or(Span::ZERO, |boot| boot.lasts), SHORTEST_CUT.max(Span(failover.0 / 4 * 5)));
+    let length = (scenario.run_for - start).max(cut.times(CUTS_IN_RUN));
+    let (random, servers) =
+        (RngKey::new(seed).fold_in_str("aimed faults").stream(), settings.server_nodes(&application.layout));
+    let mut timeline = Timeline { application, random, start, length, failover, cut, entries: Vec::new() };
+    match mixture {
+        Mixture::Random(_) => return Ok(()),
+        Mixture::Follow => timeline.follow_leader(),
+        Mixture::Handover => timeline.hand_over(&servers),
+        Mixture::Replace | Mixture::Shrink | Mixture::ShrinkIsolated => {
+            timeline.change_membership(mixture, &servers, rehearsal)
+        }
+    }
+    scenario.run_for = start + length;
+    scenario.faults.timeline.extend(parse_settings::<Vec<_>>(&timeline.entries.into(), "faults")?);
+    Ok(())
+}

@@ -1,0 +1,337 @@
+//! Removes servers from a store, wipes them, and adds them again.
+//!
+//! Only the exit code 0 of `remove` says that a removal has committed, and only then is a disk wiped. Anything else is
+//! unknown, and is tried again. No wiped server starts while another one is leaving: the two could form a majority of
+//! the old members.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use seedstorm_base::ids::{NodeId, NodeSet};
+use seedstorm_base::time::{Span, Time};
+use seedstorm_model::failure::Exit;
+use seedstorm_model::orchestrator::Action;
+use seedstorm_model::process::capture::LifecycleEvent;
+
+use super::agenda::Agenda;
+use super::services::Services;
+use crate::event::{CommandEnd, CommandId, Order, Presence, ProgramEnd, StoreOrder, Task};
+use crate::settings::Change;
+use crate::spec::{Application, Role};
+use crate::store::{NODE_REJOINED, NODE_REMOVED};
+
+/// How long a command may take, how long the next attempt waits, and how many a removal gets.
+const COMMAND_WITHIN: Span = Span::secs(4);
+const PAUSE: Span = Span::ms(400);
+const REMOVALS: usize = 10;
+/// How long a removed server runs on.
+const RUNS_ON: Span = Span::ms(1_500);
+/// How long `add` waits for the port of the new server.
+const LISTENS_WITHIN: Span = Span::secs(3);
+/// For how long after its addition a server that has not answered anything may exit because it could not join.
+const JOINS_WITHIN: Span = Span::secs(10);
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum State {
+    #[default]
+    Member,
+    /// `remove` is tried until it succeeds.
+    Leaving,
+    /// It has not succeeded, and is not tried again.
+    Doubtful,
+    /// It has. The server is wiped at this time.
+    Removed(Time),
+    Wiped,
+    /// `add` is tried until it succeeds. The server has run since this time, unless it needs the output.
+    Joining(Time),
+    /// That has succeeded, and the server has yet to listen.
+    Added,
+}
+
+/// A command that is running, and the machine that it runs on.
+#[derive(Clone, Copy)]
+struct Attempt {
+    id: CommandId,
+    asked: NodeId,
+    deadline: Time,
+}
+
+#[derive(Clone, Default)]
+struct Server {
+    state: State,
+    attempt: Option<Attempt>,
+    /// How many attempts its present command has had, and when the next one is due.
+    attempts: usize,
+    due: Time,
+    /// The last command that has failed, in words.
+    failure: String,
+    /// The value of `$REJOIN`.
+    rejoin: Option<String>,
+    added_at: Option<Time>,
+    /// Whether it has rejoined since it was last wiped.
+    has_rejoined: bool,
+    /// Whether it must not be removed. An addition that has timed out could take effect right after that.
+    stays: bool,
+}
+
+#[derive(Clone)]
+pub(super) struct Membership {
+    application: Rc<Application>,
+    servers: BTreeMap<NodeId, Server>,
+    /// The leader at the start of the present change. It is asked first, even if it has been deposed meanwhile.
+    first_asked: Option<NodeId>,
+    /// When an unfinished change is given up, and whether that has happened.
+    pub(super) deadline: Option<Time>,
+    is_abandoned: bool,
+    /// The first exit with an error of a server that was leaving or joining.
+    error_exit: Option<String>,
+}
+
+impl Server {
+    fn enter(&mut self, state: State, due: Time) {
+        (self.state, self.due, self.attempts, self.attempt) = (state, due, 0, None);
+    }
+
+    fn is_absent(&self) -> bool {
+        matches!(self.state, State::Wiped | State::Joining(_) | State::Added)
+    }
+}
+
+impl Membership {
+    pub(super) fn of(application: &Rc<Application>) -> Option<Box<Self>> {
+        let settings = application.shared_settings();
+        settings.membership.as_ref()?;
+        let founder = settings.rehearsal.as_ref().and_then(|rehearsal| rehearsal.founder.as_ref());
+        let server =
+            |node| (node, Server { stays: founder == Some(&application.service(node).name), ..Server::default() });
+        let servers = settings.server_nodes(&application.layout).into_iter().map(server).collect();
+        let (application, (first_asked, deadline, is_abandoned, error_exit)) =
+            (Rc::clone(application), Default::default());
+        Some(Box::new(Self { application, servers, first_asked, deadline, is_abandoned, error_exit }))
+    }
+
+    fn nodes(&self, is_meant: impl Fn(&Server) -> bool) -> NodeSet {
+        self.servers.iter().filter(|(_, server)| is_meant(server)).map(|(&node, _)| node).collect()
+    }
+
+    fn server(&mut self, node: NodeId) -> &mut Server {
+        self.servers.entry(node).or_default()
+    }
+
+    /// The servers that have lost their disks, and have not rejoined.
+    pub(super) fn absent(&self) -> NodeSet {
+        self.nodes(Server::is_absent)
+    }
+
+    /// Whether all servers are known to be members.
+    pub(super) fn is_whole(&self) -> bool {
+        self.servers.values().all(|server| server.state == State::Member)
+    }
+
+    /// The servers whose change is under way.
+    pub(super) fn changing(&self) -> NodeSet {
+        self.nodes(|server| !matches!(server.state, State::Member | State::Doubtful) && !self.is_abandoned)
+    }
+
+    pub(super) fn rejoin_value(&self, node: NodeId) -> Option<&str> {
+        self.servers.get(&node)?.rejoin.as_deref()
+    }
+
+    fn tell_clients(&self, node: NodeId, presence: Presence, agenda: &mut Agenda) {
+        for client in self.application.services.iter().filter(|service| service.role == Role::Clients) {
+            agenda.order(client.node, Order::Store(StoreOrder::Expect(node, presence)));
+        }
+    }
+
+    /// Begins to remove these servers, one shortly after the other.
+    pub(super) fn begin(
+        &mut self,
+        nodes: &NodeSet,
+        leader: Option<NodeId>,
+        agenda: &mut Agenda,
+    ) -> Result<(), &'static str> {
+        let leaving =
+            self.nodes(|server| !server.stays).iter().filter(|&node| nodes.contains(node)).collect::<NodeSet>();
+        if !self.changing().is_empty() {
+            return Err("the previous change of membership has not ended");
+        }
+        if leaving.is_empty() {
+            return Err("its target has no server that may be removed");
+        }
+        if self.nodes(|server| server.state == State::Member).without(&leaving).is_empty() {
+            return Err("no member would remain");
+        }
+        self.first_asked = leader;
+        for (node, place) in leaving.iter().zip(0..) {
+            self.server(node).enter(State::Leaving, agenda.now + PAUSE.times(place));
+            self.tell_clients(node, Presence::Doubtful, agenda);
+        }
+        Ok(())
+    }
+
+    /// The server to ask: in every second attempt the leader, and otherwise each in turn.
+    fn choose(&self, node: NodeId, leader: Option<NodeId>, services: &Services) -> Option<NodeId> {
+        let Server { attempts, state, .. } = self.servers[&node];
+        let present = self.nodes(|server| matches!(server.state, State::Member | State::Leaving | State::Doubtful));
+        let running: Vec<NodeId> = present.iter().filter(|&it| services.is_running(it)).collect();
+        let leader = self.first_asked.filter(|_| attempts == 0 && state == State::Leaving).or(leader);
+        let turn = if leader.is_some() { attempts / 2 } else { attempts };
+        let in_turn = running.get(turn % running.len().max(1)).copied();
+        leader.filter(|leader| attempts % 2 == 0 && running.contains(leader)).or(in_turn)
+    }
+
+    /// Starts the next attempt of a command if it is due, and ends one that takes too long.
+    fn try_command(&mut self, (change, node): (Change, NodeId), asked: Option<NodeId>, agenda: &mut Agenda) {
+        let server = self.server(node);
+        match (server.attempt, asked) {
+            (Some(Attempt { id, asked, deadline }), _) if agenda.has_come(deadline) => {
+                agenda.order(asked, Order::Kill(id));
+                self.on_command_end(&CommandEnd { id, ..CommandEnd::default() }, agenda);
+            }
+            (None, Some(asked)) if agenda.has_come(server.due) => {
+                let (id, deadline) = (agenda.run(asked, Task::Membership(change, node)), agenda.now + COMMAND_WITHIN);
+                server.attempt = Some(Attempt { id, asked, deadline });
+                agenda.wake(deadline);
+            }
+            _ => {}
+        }
+    }
+
+    /// Does what is due.
+    pub(super) fn work(&mut self, leader: Option<NodeId>, services: &mut Services, agenda: &mut Agenda) {
+        self.is_abandoned |= !self.changing().is_empty() && self.deadline.is_some_and(|at| agenda.has_come(at));
+        for node in self.changing().iter() {
+            let (settings, now) = (Rc::clone(&self.application.service(node).settings), agenda.now);
+            let is_listening = services.is_running(node) && services.ports.is_open(node, settings.port);
+            let asked = self.choose(node, leader, services);
+            match self.servers[&node].state {
+                State::Leaving => self.try_command((Change::Remove, node), asked, agenda),
+                State::Removed(at) if agenda.has_come(at) => {
+                    self.server(node).enter(State::Wiped, now);
+                    self.tell_clients(node, Presence::Absent, agenda);
+                    services.reboot(node, true, Time::MAX, agenda);
+                }
+                State::Wiped if self.changing() == self.nodes(|server| server.state == State::Wiped) => {
+                    self.server(node).enter(State::Joining(now), now);
+                    if !settings.names_rejoin() {
+                        services.release(node, agenda);
+                    }
+                    agenda.wake(now);
+                }
+                State::Joining(since)
+                    if settings.names_rejoin() || is_listening || agenda.has_come(since + LISTENS_WITHIN) =>
+                {
+                    self.try_command((Change::Add, node), asked, agenda);
+                }
+                State::Added if is_listening => self.welcome(node, agenda),
+                State::Added => services.release(node, agenda),
+                _ => {}
+            }
+        }
+    }
+
+    fn welcome(&mut self, node: NodeId, agenda: &mut Agenda) {
+        self.server(node).enter(State::Member, agenda.now);
+        self.tell_clients(node, Presence::Member, agenda);
+        if !std::mem::replace(&mut self.server(node).has_rejoined, true) {
+            agenda.actions.push(Action::Report { node, name: NODE_REJOINED, event: LifecycleEvent::Rejoined });
+        }
+        agenda.wake(agenda.now);
+    }
+
+    pub(super) fn on_command_end(&mut self, end: &CommandEnd, agenda: &mut Agenda) {
+        let ended = |(&node, server): (&NodeId, &Server)| Some((node, server.attempt.filter(|it| it.id == end.id)?));
+        let Some((node, Attempt { asked, .. })) = self.servers.iter().find_map(ended) else { return };
+        let (application, now) = (Rc::clone(&self.application), agenda.now);
+        let server = self.server(node);
+        agenda.wake(now);
+        match (server.state, end.exit) {
+            (State::Leaving, Some(Exit::Code(0))) => {
+                server.enter(State::Removed(now + RUNS_ON), now);
+                (server.has_rejoined, server.failure) = Default::default();
+                agenda.actions.push(Action::Report { node, name: NODE_REMOVED, event: LifecycleEvent::Removed });
+            }
+            (_, Some(Exit::Code(0))) => {
+                server.enter(State::Added, now);
+                server.rejoin = application.service(node).settings.names_rejoin().then(|| end.last_output.clone());
+                server.added_at = Some(now);
+            }
+            (state, exit) => {
+                let change = if state == State::Leaving { Change::Remove } else { Change::Add };
+                let text = application.change_command(change, node, asked);
+                let how = exit.map_or_else(|| format!("did not end within {COMMAND_WITHIN}"), |exit| exit.to_string());
+                let output = if end.last_output.is_empty() { "none" } else { &end.last_output };
+                server.failure = format!("`{text}` {how}; last output: {output}");
+                (server.attempt, server.attempts, server.due) = (None, server.attempts + 1, now + PAUSE);
+                server.stays |= change == Change::Add && exit.is_none();
+                if change == Change::Remove && server.attempts >= REMOVALS {
+                    server.state = State::Doubtful;
+                }
+            }
+        }
+    }
+
+    /// A machine has gone down, and its commands with it.
+    pub(super) fn on_down(&mut self, node: NodeId, agenda: &mut Agenda) {
+        let attempts: Vec<Attempt> = self.servers.values().filter_map(|server| server.attempt).collect();
+        for Attempt { id, .. } in attempts.into_iter().filter(|attempt| attempt.asked == node) {
+            self.on_command_end(&CommandEnd { id, ..CommandEnd::default() }, agenda);
+        }
+    }
+
+    /// Returns whether an exit belongs to the change of its server. A panic or a crash never does.
+    pub(super) fn on_exit(
+        &mut self,
+        node: NodeId,
+        end: &ProgramEnd,
+        services: &mut Services,
+        agenda: &mut Agenda,
+    ) -> bool {
+        let service = self.application.service(node);
+        let Some(server) = self.servers.get_mut(&node).filter(|_| matches!(end.exit, Exit::Code(0 | 1))) else {
+            return false;
+        };
+        let (now, is_new) = (agenda.now, server.added_at.is_some_and(|at| agenda.now < at + JOINS_WITHIN));
+        let has_not_joined = server.state == State::Added || server.state == State::Member && is_new && !end.has_served;
+        if server.state == State::Member && !has_not_joined {
+            return false;
+        }
+        if end.exit != Exit::Code(0) {
+            self.error_exit.get_or_insert_with(|| format!("{}: {end}", service.name));
+        }
+        if server.state == State::Doubtful && agenda.healed.is_none() {
+            server.enter(State::Leaving, now);
+        }
+        let waits = matches!(server.state, State::Removed(_)) || has_not_joined && service.settings.names_rejoin();
+        services.reboot(node, false, if waits { Time::MAX } else { now + RUNS_ON }, agenda);
+        if has_not_joined {
+            server.enter(State::Joining(now), now + PAUSE);
+            server.failure = format!("after `add` had succeeded, {end}");
+            self.tell_clients(node, Presence::Absent, agenda);
+        }
+        true
+    }
+
+    /// What a server is still waiting for, and why, unless it is a member.
+    pub(super) fn problem(&self, node: NodeId) -> Option<(Change, String)> {
+        let (Server { state, failure, .. }, name) = (&self.servers[&node], &self.application.service(node).name);
+        let why = if failure.is_empty() { "the time was up" } else { failure };
+        match state {
+            State::Member => None,
+            State::Leaving | State::Doubtful => Some((Change::Remove, format!("{name} was not removed: {why}"))),
+            State::Added if failure.is_empty() => {
+                Some((Change::Add, format!("{name} was added, but did not listen on its port")))
+            }
+            _ => Some((Change::Add, format!("{name} was not added again: {why}"))),
+        }
+    }
+
+    /// The warnings of a run.
+    pub(super) fn notes(&self) -> Vec<String> {
+        let absent = self.absent();
+        let unfinished = absent.iter().filter(|_| self.is_abandoned).filter_map(|node| self.problem(node));
+        let exit =
+            self.error_exit.iter().map(|exit| format!("a node exited with an error while it left or joined: {exit}"));
+        unfinished.map(|(_, problem)| format!("a node did not rejoin: {problem}")).chain(exit).collect()
+    }
+}

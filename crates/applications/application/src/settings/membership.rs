@@ -1,0 +1,94 @@
+//! The commands that change the membership of a replicated store.
+
+use seedstorm_model::protocol::ParamError;
+use serde::{Deserialize, Serialize};
+
+use super::Settings;
+
+/// If the start line of a server names this variable, `add` runs before that line, and provides its value.
+pub const REJOIN: &str = "REJOIN";
+
+/// The placeholders for the server that leaves or joins, and those for the one that is asked.
+const OF_MEMBER: [&str; 3] = ["{name}", "{host}", "{port}"];
+const OF_LEADER: [&str; 3] = ["{leader_name}", "{leader_host}", "{leader}"];
+
+/// In these commands, `{name}`, `{host}` and `{port}` name the server that leaves or joins. `{leader_name}`,
+/// `{leader_host}` and the port `{leader}` name the one that is asked, on whose machine the command runs. The exit code
+/// 0 must mean that the change is committed. After any other, the command is repeated.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct MembershipCommands {
+    /// The command that removes a server, such as `./ctl --port {leader} remove {port}`.
+    pub remove: String,
+    /// The command that adds it again, after it has lost its disk. If the server's own command names `$REJOIN`, it is
+    /// started only afterwards, and that variable has the last line of this command's output.
+    pub add: String,
+}
+
+/// One of these commands.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Change {
+    /// The command `remove`.
+    Remove,
+    /// The command `add`.
+    Add,
+}
+
+/// Puts the [addresses](crate::spec::Application::address_of) of two servers into a command, or a word of one.
+#[must_use]
+pub fn fill_addresses(text: &str, member: &[String; 3], asked: &[String; 3]) -> String {
+    let words = OF_MEMBER.iter().zip(member).chain(OF_LEADER.iter().zip(asked));
+    words.fold(text.to_owned(), |text, (placeholder, word)| text.replace(placeholder, word))
+}
+
+impl Change {
+    /// Both, in the order of their numbers.
+    pub const ALL: [Self; 2] = [Self::Remove, Self::Add];
+
+    /// The path of its setting under `params`.
+    #[must_use]
+    pub const fn field(self) -> &'static str {
+        match self {
+            Self::Remove => "membership.remove",
+            Self::Add => "membership.add",
+        }
+    }
+}
+
+impl MembershipCommands {
+    /// The text of a command.
+    #[must_use]
+    pub fn of(&self, change: Change) -> &str {
+        match change {
+            Change::Remove => &self.remove,
+            Change::Add => &self.add,
+        }
+    }
+
+    /// Checks the placeholders.
+    ///
+    /// # Errors
+    /// A command is invalid. The error has the path of its field under `params`.
+    pub fn check(&self) -> Result<(), ParamError> {
+        if !OF_MEMBER.iter().any(|name| self.remove.contains(name)) {
+            let message = "the command must name the node by {port}, {host} or {name}, as in \
+                './ctl --port {leader} remove {port}'";
+            return Err(ParamError::new(Change::Remove.field(), message));
+        }
+        let is_request = |change: &Change| super::RequestKind::of(self.of(*change)) != super::RequestKind::Command;
+        Change::ALL.into_iter().find(is_request).map_or(Ok(()), |change| {
+            let message = "this must be a command, and not a request; send that with `curl -f` or `redis-cli -e`";
+            Err(ParamError::new(change.field(), message))
+        })
+    }
+}
+
+impl Settings {
+    /// Whether the command of this server needs the output of `add` in order to rejoin.
+    #[must_use]
+    pub fn names_rejoin(&self) -> bool {
+        let mut lines = self.entrypoint.iter().chain([&self.command]);
+        lines.any(|line| line.replace("${", "$").contains(&format!("${REJOIN}")))
+    }
+}
