@@ -14,7 +14,7 @@ use seedstorm_base::rng::{RandomSource, RngKey, Seed};
 use seedstorm_base::time::Span;
 use seedstorm_kernel::scenario::{Scenario, ScenarioError, parse_settings};
 use seedstorm_model::fault::links::Cut;
-use seedstorm_model::fault::{FaultEntry, FaultKind, FaultPlan, Target};
+use seedstorm_model::fault::{FaultEntry, FaultKind, FaultPlan};
 use serde_json::{Value, json};
 
 use crate::presets::{aim, is_exposed};
@@ -159,9 +159,7 @@ pub fn check(scenario: &Scenario, application: &Application) -> Result<(), Scena
         let message = "the fault `membership` needs the commands `remove` and `add` under the setting `membership`";
         return Err(ScenarioError::new("faults.timeline", message));
     }
-    let drawn = faults.kind_specs();
-    let mut targets = faults.timeline.iter().map(|entry| &entry.who).chain(drawn.iter().map(|spec| &spec.who));
-    if targets.any(|who| matches!(who, Target::Role(_))) && !settings.has_clients(&application.layout) {
+    if faults.targets_role() && !settings.has_clients(&application.layout) {
         let message = r#"only the servers of a store with clients have roles; use {"fact": …} with a line of a log"#;
         return Err(ScenarioError::new("faults", message));
     }

@@ -11,7 +11,7 @@ use seedstorm_model::process::ClusterLayout;
 use seedstorm_model::protocol::ParamError;
 use serde::{Deserialize, Serialize};
 
-use crate::settings::{Change, NetworkMode, fill_addresses};
+use crate::settings::{Change, fill_addresses};
 use crate::settings::{Dependency, Healthcheck, NetworkMode, Settings, Test, When};
 
 /// The name of the protocol that runs applications.

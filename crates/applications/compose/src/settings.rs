@@ -18,8 +18,8 @@ pub const SCENARIO_KEYS: &[&str] = &[
 /// The settings of a project that become `params` of the scenario.
 #[rustfmt::skip]
 pub const PROJECT_KEYS: &[&str] = &[
-    "client", "cpu", "failover", "fault_level", "image_sources", "long_partitions", "plain_reads", "quiet_after",
-    "servers", "shortcuts", "sql", "start_date", "wait_for_setup",
+    "client", "cpu", "failover", "fault_level", "image_sources", "long_partitions", "membership", "plain_reads",
+    "quiet_after", "servers", "shortcuts", "sql", "start_date", "wait_for_setup",
 ];
 
 /// The settings that a project has for all services, or a service for itself.

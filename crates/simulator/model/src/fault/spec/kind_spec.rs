@@ -158,6 +158,14 @@ impl Faults {
         }
     }
 
+    /// Whether any fault aims at a role.
+    #[must_use]
+    pub fn targets_role(&self) -> bool {
+        let drawn = self.kind_specs();
+        let mut targets = self.timeline.iter().map(|entry| &entry.who).chain(drawn.iter().map(|spec| &spec.who));
+        targets.any(|who| matches!(who, Target::Role(_)))
+    }
+
     /// Whether the scenario has faults of this kind, drawn or by hand.
     #[must_use]
     pub fn includes(&self, kind: FaultKind) -> bool {
