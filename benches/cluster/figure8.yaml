@@ -43,7 +43,7 @@ faults:
     # n0 wins again, and acknowledges some old entries. Then the successor returns, wins, and replaces them.
     - id: third
       at: 1600ms
-      after: {fact: won, plus: 200ms}
+      after: {fact: won, plus: 350ms}
       who: {fact: won}
       lasts: 4s
       kind: {partition: {links: {shape: isolate}}}
