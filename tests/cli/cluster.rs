@@ -4,6 +4,7 @@
 
 mod bad_input;
 mod files;
+mod leaders;
 mod logins;
 mod machines;
 mod verdicts;

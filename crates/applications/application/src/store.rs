@@ -16,7 +16,9 @@ pub const FAILED_OVER: &str = "store_failed_over";
 /// The fact that they have served during that cut without an interruption.
 pub const SERVED_WITHOUT_NODE: &str = "store_served_without_node";
 
-/// The fact that a server has become the leader.
+/// The facts that a server has become the leader during the boot, and that one has later.
+pub const FIRST_LEADER: &str = "store_first_leader";
+/// See [`FIRST_LEADER`].
 pub const LEADER_ELECTED: &str = "store_leader_elected";
 /// The fact that a write was acknowledged, for the first time since then or since a partition has ended.
 pub const LEADER_SERVED: &str = "store_leader_served";

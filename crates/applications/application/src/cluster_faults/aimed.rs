@@ -1,6 +1,6 @@
 //! Writes the timelines of the mixtures that aim at the leader, or change the membership.
 
-use seedstorm_base::ids::NodeId;
+use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::rng::{RandomSource, RngKey, Seed, Stream};
 use seedstorm_base::time::Span;
 use seedstorm_kernel::scenario::{Scenario, ScenarioError, parse_settings};
@@ -55,10 +55,18 @@ impl Timeline<'_> {
         (1..).zip((0..count).map(start)).collect()
     }
 
+    /// A cut that ends soon after the election that it causes.
+    fn short_cut(&mut self) -> Span {
+        self.between(self.failover, Span(self.failover.0 / 2 * 3)).max(Span::ms(300))
+    }
+
     /// Isolates the leader. Clients still reach it.
-    fn isolate(&mut self, id: &str, mut entry: Value) {
+    fn isolate(&mut self, id: &str, entry: Value) {
         let clients = self.application.services.iter().filter(|service| service.role == Role::Clients);
-        let spares: Vec<NodeId> = clients.map(|service| service.node).collect();
+        self.isolate_sparing(id, entry, &clients.map(|service| service.node).collect());
+    }
+
+    fn isolate_sparing(&mut self, id: &str, mut entry: Value, spares: &NodeSet) {
         entry["kind"] = json!({ "partition": { "links": { "shape": "isolate", "spares": spares } } });
         (entry["id"], entry["who"]) = (id.into(), json!({ "role": LEADER }));
         self.entries.push(entry);
@@ -76,13 +84,34 @@ impl Timeline<'_> {
     fn hand_over(&mut self, servers: &[NodeId]) {
         let may_restart = servers.iter().all(|&node| is_exposed(self.application.service(node), "kill"));
         for (round, at) in self.rounds(self.failover + self.cut.times(2)) {
-            let first = self.between(self.failover, Span(self.failover.0 / 2 * 3)).max(Span::ms(300));
+            let first = self.short_cut();
             self.isolate(&format!("{CUT_FIRST}-{round}"), json!({ "at": at, "lasts": first }));
             let mut entry = json!({ "at": at, "after": { "fact": LEADER_ELECTED }, "lasts": self.cut });
             self.isolate(&format!("{CUT_SUCCESSOR}-{round}"), entry.clone());
             (entry["id"], entry["lasts"]) = (format!("{RESTART_OTHERS}-{round}").into(), json!(Span::ms(1)));
             (entry["who"], entry["kind"]) = (json!({ "role": FOLLOWERS }), json!({ "kill": {} }));
             self.entries.extend(may_restart.then_some(entry));
+        }
+    }
+
+    /// The first leader takes writes that nobody else gets. The second gets none, since these would hide a loss. The
+    /// first leads again, and spreads its old writes for a few round trips. Then the second returns, and replaces them.
+    fn relay(&mut self) {
+        let entry = json!({ "at": self.start + self.between(Span::ms(200), Span::ms(800)), "lasts": self.short_cut() });
+        self.isolate(CUT_FIRST, entry);
+        for nth in 1..=self.length.0 / self.cut.0 {
+            let (plus, lasts) = match nth % 3 {
+                1 => (Span::ZERO, self.cut.times(2)),
+                2 => (self.between(Span::ms(200), Span::ms(450)), self.cut + self.long_cut()),
+                _ => (self.cut.times(2), self.short_cut()),
+            };
+            let entry = json!({ "after": { "fact": LEADER_ELECTED, "nth": nth, "plus": plus }, "lasts": lasts });
+            let id = format!("{CUT_LEADER}-{nth}");
+            if plus == Span::ZERO {
+                self.isolate_sparing(&id, entry, &NodeSet::new())
+            } else {
+                self.isolate(&id, entry)
+            }
         }
     }
 
@@ -128,6 +157,7 @@ pub(super) fn add(
         Mixture::Random(_) => return Ok(()),
         Mixture::Follow => timeline.follow_leader(),
         Mixture::Handover => timeline.hand_over(&servers),
+        Mixture::Relay => timeline.relay(),
         Mixture::Replace | Mixture::Shrink | Mixture::ShrinkIsolated => {
             timeline.change_membership(mixture, &servers, rehearsal)
         }

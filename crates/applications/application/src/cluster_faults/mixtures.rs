@@ -21,6 +21,8 @@ pub(super) enum Mixture {
     Follow,
     /// The leader is isolated, then its successor at once, and the others restart.
     Handover,
+    /// Leaders are isolated before they have committed, as in Figure 8 of the Raft paper.
+    Relay,
     /// Single nodes are replaced.
     Replace,
     /// All nodes but one are removed, and added again.
@@ -31,7 +33,7 @@ pub(super) enum Mixture {
 
 /// The order of the mixtures, apart from [`Mixture::Follow`]. The most productive ones come first.
 const TURNS: [Mixture; 14] = {
-    use Mixture::{Handover, Random, Replace, Shrink, ShrinkIsolated};
+    use Mixture::{Handover, Random, Relay, Replace, Shrink, ShrinkIsolated};
     [
         Random(0),
         Replace,
@@ -41,11 +43,11 @@ const TURNS: [Mixture; 14] = {
         Random(2),
         Random(3),
         Shrink,
-        Handover,
+        Relay,
         Random(4),
+        Handover,
         Replace,
         Random(5),
-        Handover,
         Random(6),
     ]
 };
@@ -82,7 +84,7 @@ impl Mixture {
             // A node restarts, or loses its peers, while it has a configuration that is not committed.
             Self::Replace => json!({ "kill": restart("4s"), "partition": partition("5s", isolate), "delay": delay }),
             Self::Shrink => json!({ "kill": restart("4s"), "delay": delay }),
-            Self::Follow | Self::Handover | Self::ShrinkIsolated => json!({ "delay": delay }),
+            Self::Follow | Self::Handover | Self::Relay | Self::ShrinkIsolated => json!({ "delay": delay }),
         }
     }
 }
@@ -102,7 +104,7 @@ impl Mixtures {
         let changes_members = rehearsal.is_some_and(|it| it.replaced.is_some());
         let fits = |mixture: &Mixture| match mixture {
             Mixture::Random(_) => true,
-            Mixture::Follow | Mixture::Handover => follows_leader,
+            Mixture::Follow | Mixture::Handover | Mixture::Relay => follows_leader,
             Mixture::Replace | Mixture::Shrink => changes_members,
             Mixture::ShrinkIsolated => follows_leader && changes_members,
         };
@@ -151,8 +153,8 @@ mod tests {
             first(&known),
             [Mixture::Random(0), Mixture::Follow, Mixture::Random(1), Mixture::Handover, Mixture::Follow]
         );
-        assert_eq!(Mixtures::of(Some(&known)).among_first(u64::MAX), 9);
+        assert_eq!(Mixtures::of(Some(&known)).among_first(u64::MAX), 10);
         known.replaced = Some("a".to_owned());
-        assert_eq!(Mixtures::of(Some(&known)).among_first(u64::MAX), 12);
+        assert_eq!(Mixtures::of(Some(&known)).among_first(u64::MAX), 13);
     }
 }

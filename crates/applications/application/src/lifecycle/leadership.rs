@@ -12,7 +12,7 @@ use seedstorm_model::property::WorldEvent;
 use super::Purpose;
 use super::agenda::Agenda;
 use crate::spec::Application;
-use crate::store::{FOLLOWERS, LEADER, LEADER_ELECTED, LEADER_SERVED, LeaderRule};
+use crate::store::{FIRST_LEADER, FOLLOWERS, LEADER, LEADER_ELECTED, LEADER_SERVED, LeaderRule};
 
 /// For how long a packet counts. It is shorter than most election timeouts, so an isolated leader drops out in time.
 const RECENT: Span = Span::ms(250);
@@ -94,7 +94,8 @@ impl Leadership {
         }
         if self.leader != Some(node) {
             (self.predecessor, self.has_served) = (self.leader.replace(node), false);
-            agenda.actions.push(Action::Report { node, name: LEADER_ELECTED, event: LifecycleEvent::Leads });
+            let name = if agenda.report.faults_begin.is_some() { LEADER_ELECTED } else { FIRST_LEADER };
+            agenda.actions.push(Action::Report { node, name, event: LifecycleEvent::Leads });
         }
     }
 
