@@ -3,6 +3,7 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
 mod bad_input;
+mod costs;
 mod files;
 mod logins;
 mod machines;

@@ -6,6 +6,7 @@
 
 pub mod cache;
 pub mod cluster_faults;
+mod cluster_machines;
 pub mod event;
 pub mod fault_times;
 pub mod large_suite;

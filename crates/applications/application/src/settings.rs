@@ -33,7 +33,7 @@ pub use failover::Failover;
 pub use fault_period::{QuietAfter, Traffic};
 pub use health::{DockerHealthcheck, Healthcheck};
 pub use image::*;
-pub use kernel::{CpuLevel, FixedResult, MachineLimits, PROCESSORS};
+pub use kernel::{CpuLevel, FixedResult, MachineLimits, PROCESSORS, Scheduling};
 pub use large_suite::{Extent, LargeSuite, TestProfile};
 pub use measure::{Conditions, ErrorTime, Load, LoadKind, LoadRoute, Measurement};
 pub use network::*;
@@ -92,6 +92,10 @@ pub struct Settings {
     /// The TCP port of the servers that clients connect to, such as 6379. It is required for all clients except
     /// `{"program": …}`. Under `params_of`, each server can have a port of its own.
     pub port: u16,
+    /// Whether the client `requests` reuses its HTTP connections while faults are injected. Default: false, but with
+    /// the fault level "cluster", three of four seeds do so if the servers have supported it in the rehearsal.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub keep_alive: Option<bool>,
     /// Whether the `zookeeper` and `nats` clients perform a `get` as a plain read, which can expose stale reads. By
     /// default, they also write the value back, on the condition that its version has not changed.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -155,6 +159,11 @@ pub struct Settings {
     /// 1s. A larger value speeds up runs of a program that polls with very short sleeps. Default: 50us.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub timer_slack: Option<Span>,
+    /// Where threads are preempted at random after the boot phase: "instructions" (the default), "system_calls", or
+    /// "coarse" for fewer context switches and timeouts on whole milliseconds. Later values give faster runs, and find
+    /// fewer races between threads. With the fault level "cluster", each seed chooses one by default.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub scheduling: Option<Scheduling>,
     /// Whether `--logs` also prints each system call, as `strace` does. This does not change the run.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub strace: bool,

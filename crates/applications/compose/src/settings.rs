@@ -18,8 +18,8 @@ pub const SCENARIO_KEYS: &[&str] = &[
 /// The settings of a project that become `params` of the scenario.
 #[rustfmt::skip]
 pub const PROJECT_KEYS: &[&str] = &[
-    "client", "cpu", "fault_level", "image_sources", "long_partitions", "plain_reads", "quiet_after", "servers",
-    "shortcuts", "sql", "start_date", "wait_for_setup",
+    "client", "cpu", "fault_level", "image_sources", "keep_alive", "long_partitions", "plain_reads", "quiet_after",
+    "servers", "shortcuts", "sql", "start_date", "wait_for_setup",
 ];
 
 /// The settings that a project has for all services, or a service for itself.
@@ -27,7 +27,7 @@ pub const PROJECT_KEYS: &[&str] = &[
 pub const COMMON_KEYS: &[&str] = &[
     "compute_limit", "exempt", "facts", "files", "limits", "logs", "path", "processors", "read_only", "status",
     "strace", "strict", "system_calls", "timer_slack", "test_timeout", "may_spin", "reading_limit", "work_limit",
-    "wait_for_ports", "fail_on_exit", "port",
+    "wait_for_ports", "fail_on_exit", "port", "scheduling",
 ];
 
 /// The settings that the translation itself reads, for a project and for a service.

@@ -22,19 +22,26 @@ pub(crate) fn request(method: &str, path: &str, headers: &BTreeMap<String, Strin
     text.into_bytes()
 }
 
-/// A request from its method, its path and perhaps its body, after which the connection is closed.
-pub(crate) fn single_request(text: &str, headers: &BTreeMap<String, String>) -> Option<Vec<u8>> {
+/// A request from its method, its path and perhaps its body.
+pub(crate) fn request_of(text: &str, headers: &BTreeMap<String, String>) -> Option<Vec<u8>> {
     let (method, rest) = text.split_once(' ')?;
     let (path, body) = rest.split_once(' ').unwrap_or((rest, ""));
-    let closes = ("Connection".to_owned(), "close".to_owned());
     // Values contain `#`, which ends a path.
-    Some(request(method, &path.replace('#', "%23"), &headers.clone().into_iter().chain([closes]).collect(), body))
+    Some(request(method, &path.replace('#', "%23"), headers, body))
+}
+
+/// The same, after which the connection is closed.
+pub(crate) fn single_request(text: &str, headers: &BTreeMap<String, String>) -> Option<Vec<u8>> {
+    let closes = ("Connection".to_owned(), "close".to_owned());
+    request_of(text, &headers.clone().into_iter().chain([closes]).collect())
 }
 
 pub(crate) struct Response {
     pub(crate) status: u16,
     pub(crate) location: Option<String>,
     pub(crate) body: Vec<u8>,
+    /// Whether its connection can carry another request: the server keeps it open, and has sent nothing else.
+    pub(crate) is_persistent: bool,
 }
 
 /// A call that waits for its response. Its request is a stand-in, because we send requests as their users wrote them.
@@ -59,22 +66,28 @@ fn without_interim(mut received: &[u8]) -> &[u8] {
 pub(crate) fn parse(received: &[u8], is_closed: bool) -> Result<Option<(Response, usize)>, ()> {
     let mut bytes = without_interim(received).to_vec();
     // A handler for Python's `http.server` may send chunks, although that server announces a version without them.
-    if bytes.starts_with(b"HTTP/1.0") {
+    let is_old = bytes.starts_with(b"HTTP/1.0");
+    if is_old {
         bytes[..8].copy_from_slice(b"HTTP/1.1");
     }
     let mut call = waiting_call().ok_or(())?;
-    let (length, Some(head)) = call.try_response(&bytes, false).map_err(drop)? else { return Ok(None) };
+    let (mut length, Some(head)) = call.try_response(&bytes, false).map_err(drop)? else { return Ok(None) };
     let mut body = Vec::new();
     if let RecvResponseResult::RecvBody(mut call) = call.proceed().ok_or(())? {
         body.resize(bytes.len(), 0);
-        let (_, filled) = call.read(&bytes[length..], &mut body).map_err(drop)?;
+        let (used, filled) = call.read(&bytes[length..], &mut body).map_err(drop)?;
+        length += used;
         body.truncate(filled);
         if !call.can_proceed() || call.body_mode() == BodyMode::CloseDelimited && !is_closed {
             return Ok(None);
         }
     }
     let location = head.headers().get(header::LOCATION).map(|it| String::from_utf8_lossy(it.as_bytes()).into_owned());
-    Ok(Some((Response { status: head.status().as_u16(), location, body }, received.len())))
+    let mut options =
+        head.headers().get_all(header::CONNECTION).iter().flat_map(|it| it.as_bytes().split(|&it| it == b','));
+    let closes = is_closed || is_old || options.any(|option| option.trim_ascii().eq_ignore_ascii_case(b"close"));
+    let is_persistent = !closes && length == bytes.len();
+    Ok(Some((Response { status: head.status().as_u16(), location, body, is_persistent }, received.len())))
 }
 
 #[cfg(test)]
@@ -97,6 +110,16 @@ mod tests {
             (0..text.len()).for_each(|cut| assert_eq!(parsed(&text[..cut], true), Ok(None), "{}", &text[..cut]));
             assert_eq!(parsed(text, false), Ok(Some((status, body.into()))));
         }
+    }
+
+    #[test]
+    fn a_connection_persists_unless_its_server_ends_it_or_sends_more() {
+        let persists = |text: &str| parse(text.as_bytes(), false).unwrap().unwrap().0.is_persistent;
+        assert!(persists("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nab"));
+        assert!(persists("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n0\r\n\r\n"));
+        assert!(!persists("HTTP/1.1 200 OK\r\nContent-Length: 1\r\n\r\nab"));
+        assert!(!persists("HTTP/1.1 204 \r\nConnection: te, Close\r\n\r\n"));
+        assert!(!persists("HTTP/1.0 204 \r\n\r\n"));
     }
 
     #[test]

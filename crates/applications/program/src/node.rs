@@ -27,7 +27,7 @@ use seedstorm_model::process::{ClusterLayout, DiskError, Io, MonotonicTime, Proc
 use seedstorm_model::property::Evidence;
 use seedstorm_model::protocol::ParamError;
 use seedstorm_operations::{Judged, Judgement, Params};
-use seedstorm_supervisor::Machine;
+use seedstorm_supervisor::{Granularity, Machine};
 
 use crate::clients::records::Records;
 use crate::clients::script::Script;
@@ -41,8 +41,8 @@ use crate::launch::programs;
 use crate::node::boot_cache::{CachedServer, Cause, Host};
 use crate::node::clients::Platform;
 use crate::server::{BootParams, Server, TurnContext};
-use crate::world::NodeWorld;
 use crate::world::volumes::Volumes;
+use crate::world::{NodeWorld, kernel_settings};
 
 /// The configuration of a node.
 #[derive(Clone, Debug)]
@@ -203,6 +203,10 @@ impl Node {
 
 impl Host for Node {
     const ALARM: Timer = Timer::Next;
+
+    fn granularity(config: &Config) -> Granularity {
+        config.settings.scheduling.map(kernel_settings::granularity).unwrap_or_default()
+    }
 }
 
 impl Process for Node {

@@ -180,7 +180,7 @@ impl Server {
 
     /// Lets its program run. Returns what that has written, and when it goes on by itself.
     pub(crate) fn work(&mut self, situation: TurnContext, points: &mut FaultPoints) -> (TurnEffects, Option<u64>) {
-        let TurnContext { now, wall, is_short, conditions, lost_pages, restarts } = situation;
+        let TurnContext { now, wall, is_short, conditions, lost_pages, restarts, granularity } = situation;
         activity::check_cancelled();
         activity::reach(Time(now));
         self.machine.world.begin_turn(now, &conditions);
@@ -193,6 +193,7 @@ impl Server {
         }
         self.follow_orders((now, wall + self.state.program.date_offset), restarts);
         self.machine.set_short_turns(is_short);
+        self.machine.set_granularity(granularity);
         self.machine.set_preemptions(&conditions.preemptions);
         self.machine.set_jitter(&conditions.jitter);
         let mut wakes_at = self.state.restarts_at;

@@ -25,7 +25,7 @@ use seedstorm_model::property::Violation;
 use confirmation::{Check, Verdict};
 use reruns::{Reruns, record};
 
-pub(crate) use reruns::{DiagnosisError, SharedRuns};
+pub(crate) use reruns::{AccountRecorder, DiagnosisError, SharedRuns};
 
 /// How many other seeds are tried if a run fails without faults.
 const OTHER_SEEDS: u64 = 2;
@@ -76,24 +76,33 @@ impl Diagnosis {
 /// The run could not be repeated.
 pub(crate) fn diagnose(
     run: FailedRun<'_>,
-    request: DiagnosisRequest<'_>,
+    mut request: DiagnosisRequest<'_>,
     shared: &SharedRuns,
     stop: &AtomicBool,
 ) -> Result<Diagnosis, DiagnosisError> {
-    let DiagnosisRequest { tracer, until, known, is_single_run } = request;
     let began = Instant::now();
-    let (again, failing) = record((run.runner, run.scenario, run.plan), (tracer, until), stop)?;
+    let (again, failing) = record((run.runner, run.scenario, run.plan), (request.tracer.take(), request.until), stop)?;
     if again.digest != run.outcome.digest {
         return Err(DiagnosisError::Nondeterministic);
     }
+    Ok(diagnose_recorded(run, (failing, began.elapsed()), (&request, shared), stop))
+}
+
+/// The same for a run with this account, whose recording took this long.
+pub(crate) fn diagnose_recorded(
+    run: FailedRun<'_>,
+    (failing, took): (Account, Duration),
+    (request, shared): (&DiagnosisRequest<'_>, &SharedRuns),
+    stop: &AtomicBool,
+) -> Diagnosis {
     let Some(violation) = &run.outcome.violation else {
-        return Ok(Diagnosis { failing, passing: None, story: None, source: None });
+        return Diagnosis { failing, passing: None, story: None, source: None };
     };
-    if is_single_run {
+    if request.is_single_run {
         let story = Comparison::new(&failing, None, violation).story(Cause::NotExamined);
-        return Ok(Diagnosis { failing, passing: None, story: Some(story), source: None });
+        return Diagnosis { failing, passing: None, story: Some(story), source: None };
     }
-    let deadline = Instant::now() + PATIENCE + began.elapsed() * PATIENCE_FACTOR;
+    let deadline = Instant::now() + PATIENCE + took * PATIENCE_FACTOR;
     let (is_over, (working, ended)) = (&AtomicBool::new(stop.load(Ordering::Relaxed)), mpsc::channel::<()>());
     thread::scope(|scope| {
         scope.spawn(move || {
@@ -101,20 +110,20 @@ pub(crate) fn diagnose(
                 is_over.store(stop.load(Ordering::Relaxed) || Instant::now() >= deadline, Ordering::Relaxed);
             }
         });
-        let diagnosis = explain((run, violation), failing, (shared, known), is_over);
+        let diagnosis = explain((run, violation), failing, (request, shared), is_over);
         drop(working);
-        Ok(diagnosis)
+        diagnosis
     })
 }
 
 fn explain(
     (run, violation): (FailedRun<'_>, &Violation),
     mut failing: Account,
-    (shared, known): (&SharedRuns, Option<&KnownCause>),
+    (request, shared): (&DiagnosisRequest<'_>, &SharedRuns),
     stop: &AtomicBool,
 ) -> Diagnosis {
-    let reruns = Reruns::new(run, &failing, shared, stop);
-    let (passing, cause) = match known {
+    let reruns = Reruns::new(run, &failing, (shared, request.is_quick), stop);
+    let (passing, cause) = match request.known {
         None => find_passing(run, &reruns),
         Some(&KnownCause::AlwaysFails(runs)) => (None, Some(Cause::AlwaysFails { runs })),
         Some(KnownCause::PassesWith(plan)) => {
@@ -122,7 +131,7 @@ fn explain(
         }
     };
     let comparison = Comparison::new(&failing, passing.as_ref().map(|it| &*it.account), violation);
-    let cause = cause.unwrap_or_else(|| {
+    let mut cause = cause.unwrap_or_else(|| {
         let suspects = comparison.suspects();
         if passing.as_ref().is_some_and(|it| it.has_same_seeds) {
             confirmation::cause(&suspects, &mut |check: Check<'_>| reruns.check(check))
@@ -130,6 +139,9 @@ fn explain(
             confirmation::likely(&suspects)
         }
     });
+    if let Cause::Faults { is_confirmed, .. } = &mut cause {
+        *is_confirmed &= reruns.is_complete();
+    }
     let story = comparison.story(cause);
     if let Some(file) = lost_files::decisive(&failing, story.faults(), &|file| reruns.sparing(file)) {
         lost_files::mark(&mut failing, &file);

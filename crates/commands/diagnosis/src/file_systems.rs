@@ -12,6 +12,8 @@ use seedstorm_kernel::scenario::Reproducer;
 use seedstorm_model::fault::{Fault, FaultEntry, FaultKind, Unsynced};
 use seedstorm_model::process::os::FileSystem;
 
+use crate::early_end;
+
 /// How many runs are made under each other file system.
 const MOST_RUNS: u64 = 12;
 
@@ -36,7 +38,9 @@ pub(crate) fn compare(
     let failed_at = reproducer.verdict.as_ref()?.at;
     let has_begun = |entry: &&FaultEntry| entry.at.is_none_or(|at| at <= failed_at);
     reproducer.plan.timeline.iter().filter(has_begun).find(|entry| depends_on_file_system(entry))?;
-    let (mut scenario, mut found, mut missed) = (reproducer.scenario.clone(), Vec::new(), Vec::new());
+    let end = early_end::end_of(&reproducer.scenario, &reproducer.plan, failed_at);
+    let (mut scenario, plan) = early_end::shortened(&reproducer.scenario, reproducer.plan.clone(), end);
+    let (mut found, mut missed) = (Vec::new(), Vec::new());
     for (model, name) in FileSystem::ALL {
         scenario.disk.model = Some(model);
         // State machines refuse the setting.
@@ -44,7 +48,7 @@ pub(crate) fn compare(
         let (started, mut runs) = (Instant::now(), 0);
         let mut occurs = model == reproducer.scenario.disk.model.unwrap_or_default();
         while !occurs && runs < MOST_RUNS && (runs == 0 || time.is_none_or(|time| started.elapsed() < time / 2)) {
-            let mut plan = reproducer.plan.clone();
+            let mut plan = plan.clone();
             if runs > 0 {
                 plan.seeds.plan = Seeds::derive(Seed(plan.seeds.plan.0.wrapping_add(runs))).plan;
             }

@@ -2,21 +2,22 @@
 
 use std::path::Path;
 use std::sync::atomic::AtomicBool;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use seedstorm_base::ids::NodeNames;
 use seedstorm_campaign::campaign::answer::Answer;
 use seedstorm_campaign::chances::{Chance, FailedRun};
-use seedstorm_cli::pipeline::inspector::{self, Captures, Diagnoser, DiagnosisRequest, Inspector};
+use seedstorm_cli::pipeline::inspector::{self, Attached, Captures, Diagnoser, DiagnosisRequest, Inspector};
 use seedstorm_cli::report::run::page::Page;
 use seedstorm_cli::terminal::error::CliError;
 use seedstorm_cli::terminal::exit::Exit;
-use seedstorm_kernel::runner::Runner;
-use seedstorm_kernel::scenario::Reproducer;
+use seedstorm_kernel::runner::{RunOptions, Runner};
+use seedstorm_kernel::scenario::{Reproducer, Scenario};
 use seedstorm_kernel::sim::Outcome;
+use seedstorm_model::fault::FaultPlan;
 
 use crate::captures::CaptureFiles;
-use crate::diagnosis::{Diagnosis, DiagnosisError, SharedRuns, diagnose};
+use crate::diagnosis::{AccountRecorder, Diagnosis, DiagnosisError, SharedRuns, diagnose, diagnose_recorded};
 use crate::page::AccountPage;
 use crate::{file_systems, story};
 
@@ -55,6 +56,29 @@ impl Diagnoser for SharedRuns {
             Err(DiagnosisError::Interrupted) => Err(CliError::new(Exit::Interrupted, "interrupted")),
             Err(DiagnosisError::Scenario(error)) => Err(error.into()),
         }
+    }
+
+    fn attach(&self, scenario: &Scenario, plan: &FaultPlan, options: &mut RunOptions<'_>) -> Box<dyn Attached + '_> {
+        let recorder = AccountRecorder::attach(scenario, plan, options);
+        Box::new(AttachedRecorder { recorder, shared: self, began: Instant::now() })
+    }
+}
+
+struct AttachedRecorder<'a> {
+    recorder: AccountRecorder,
+    shared: &'a SharedRuns,
+    began: Instant,
+}
+
+impl Attached for AttachedRecorder<'_> {
+    fn diagnose(
+        self: Box<Self>,
+        run: FailedRun<'_>,
+        request: DiagnosisRequest<'_>,
+        stop: &AtomicBool,
+    ) -> Box<dyn inspector::Diagnosis> {
+        let recorded = (self.recorder.finish(run), self.began.elapsed());
+        Box::new(diagnose_recorded(run, recorded, (&request, self.shared), stop))
     }
 }
 

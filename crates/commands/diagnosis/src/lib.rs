@@ -7,6 +7,7 @@ mod anchoring;
 mod captures;
 mod crashes;
 mod diagnosis;
+mod early_end;
 mod file_systems;
 mod guided;
 mod inspector;

@@ -73,7 +73,9 @@ pub use exit::{Exit, signal_number};
 pub use guest::{Mapping, Watchpoint};
 pub use host::host_kernel;
 pub use inferior::{Inferior, InferiorThread};
-pub use machine::{Clocks, EndlessLoop, Helper, JitterReport, Machine, Session, Snapshot, UserCommand, Work};
+pub use machine::{
+    Clocks, EndlessLoop, Granularity, Helper, JitterReport, Machine, Session, Snapshot, UserCommand, Work,
+};
 pub use root::{
     HostInputs, OrderedFile, RecordedOrder, UsedFile, file_version, impose_modes, impose_time_order, is_in_system,
     is_settled, listing,

@@ -39,6 +39,7 @@ pub(crate) use process::{
 };
 pub use programs::{Helper, Session};
 pub(crate) use scheduler::Event;
+pub use scheduler::Granularity;
 pub use snapshot::Snapshot;
 pub(crate) use thread::{Answer, Inherited, LockWait, Next, Opening, POLLS_WITHOUT_DELAY, State, Thread, Wait};
 pub use visitors::UserCommand;

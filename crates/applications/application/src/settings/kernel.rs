@@ -28,6 +28,19 @@ pub enum CpuLevel {
     V3,
 }
 
+/// Where the threads of a machine are preempted at random.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(rename_all = "snake_case")]
+pub enum Scheduling {
+    /// At system calls, and between instructions, which finds races on shared memory.
+    Instructions,
+    /// Only at system calls.
+    SystemCalls,
+    /// At fewer system calls. Timeouts also expire on whole milliseconds, and repeated short sleeps take up to 10ms.
+    Coarse,
+}
+
 /// Limits on the resources that all programs of one simulated machine use together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]

@@ -27,6 +27,8 @@ pub struct Survey {
     pub refusal_of_large_value: Option<String>,
     /// The longest time that a successful request has taken.
     pub slowest: Span,
+    /// Whether each server has kept several HTTP connections open, and has gone on serving.
+    pub supports_keep_alive: bool,
 }
 
 /// One run of the rehearsal.
@@ -107,6 +109,9 @@ pub struct Rehearsal {
     pub refusal_of_large_value: Option<String>,
     /// The longest time that a successful request has taken before any cut.
     pub slowest: Span,
+    /// Whether clients may reuse their HTTP connections, as a [`Survey`] has shown.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub supports_keep_alive: bool,
     /// The cut of each server. A single server has none.
     pub cuts: Vec<Cut>,
 }
@@ -127,6 +132,7 @@ impl Rehearsal {
         self.answers.add(&survey.samples);
         self.readers.extend(survey.readers.iter().cloned());
         self.all_read &= survey.all_read;
+        self.supports_keep_alive |= survey.supports_keep_alive;
     }
 
     /// The time of the slowest failover, if there was one.

@@ -15,6 +15,7 @@ pub(crate) fn first_call(runner: &dyn Runner, scenario: &Scenario, plan: &FaultP
         let restart_schedule = Schedule::of(scenario, plan);
         let context = RunContext {
             short_turns_from: short_turns_from(plan),
+            boot_ends: plan.boot.map(|boot| boot.until.0),
             is_plain,
             restart_schedule,
             calls: Some(Vec::new()),

@@ -377,7 +377,8 @@ impl Runner for ProgramRunner {
             // Two runs in lockstep would restart in full, and so be other runs.
             return self.run(scenario, plan.clone(), RunOptions::default()).map(|result| Ok(result.outcome.digest));
         }
-        let context = RunContext { short_turns_from: run::short_turns_from(plan), ..RunContext::default() };
+        let (short_turns_from, boot_ends) = (run::short_turns_from(plan), plan.boot.map(|boot| boot.until.0));
+        let context = RunContext { short_turns_from, boot_ends, ..RunContext::default() };
         context.enter(|| self.typed.run_lockstep(scenario, plan)).0
     }
 }

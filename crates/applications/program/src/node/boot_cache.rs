@@ -26,7 +26,7 @@ use seedstorm_model::process::capture::NodeEvent;
 use seedstorm_model::process::os::{Condition, Strike};
 use seedstorm_model::process::{DiskError, FaultPoints, Io, Process, WriteId};
 use seedstorm_model::property::Evidence;
-use seedstorm_supervisor::{Work, World};
+use seedstorm_supervisor::{Granularity, Work, World};
 
 use self::saved::SavedServer;
 use crate::context::boot_events;
@@ -51,6 +51,11 @@ const UNSHARED: &str = "each run boots from scratch";
 pub(crate) trait Host: Process<Msg = Segment, Disk = Files, Fact = NodeFact> {
     /// Its timer for all that the server waits for.
     const ALARM: Self::Timer;
+
+    /// Where the threads of its server are preempted after the boot.
+    fn granularity(_config: &Self::Config) -> Granularity {
+        Granularity::default()
+    }
 }
 
 /// Why a server has a turn.
@@ -274,6 +279,7 @@ impl CachedServer {
 
     pub(crate) fn turn<P: Host>(&mut self, cause: Cause, outside: Outside<'_>, io: &mut Io<'_, P>) {
         let situation = TurnContext::of(io, matches!(cause, Cause::Boot | Cause::SyncFailed(..)));
+        let situation = situation.after_boot_with(P::granularity(io.config()));
         let volumes = outside.1.borrow_mut().take_unseen(io.me());
         let sockets = outside.1.borrow_mut().sockets.take_news(io.me());
         let has_news = has_changes(&volumes) || !sockets.mail.is_empty();

@@ -3,7 +3,7 @@
 use seedstorm_machine::files::{Change, Files, LostPage};
 use seedstorm_model::process::os::{Condition, Conditions};
 use seedstorm_model::process::{Io, Process, WriteId};
-use seedstorm_supervisor::{JitterReport, UsedFile};
+use seedstorm_supervisor::{Granularity, JitterReport, UsedFile};
 
 use crate::context::full_disks::FullDisk;
 use crate::context::loops::Computation;
@@ -22,6 +22,7 @@ pub(crate) struct TurnContext {
     /// The slots for a restart in this turn. A start-up in advance has the true time, so a wrong clock gets none.
     pub(super) restarts: Option<Schedule>,
     pub(super) is_short: bool,
+    pub(super) granularity: Granularity,
 }
 
 impl TurnContext {
@@ -32,7 +33,21 @@ impl TurnContext {
         let schedule = RunContext::with(|context| context.restart_schedule);
         let restarts = schedule.filter(|schedule| schedule.has_begun(now) && wall == START + now);
         let is_short = RunContext::with(|context| context.short_turns_from.is_some_and(|from| from <= io.true_time()));
-        Self { now, wall, is_short, conditions: io.conditions(), lost_pages, restarts }
+        Self {
+            now,
+            wall,
+            is_short,
+            conditions: io.conditions(),
+            lost_pages,
+            restarts,
+            granularity: Granularity::default(),
+        }
+    }
+
+    /// Sets the granularity of a turn after the boot. The boot keeps the default, so that all runs can share it.
+    pub(crate) fn after_boot_with(self, granularity: Granularity) -> Self {
+        let is_in_boot = Some(self.now) <= RunContext::with(|context| context.boot_ends) || RunContext::is_trial();
+        if is_in_boot { self } else { Self { granularity, ..self } }
     }
 }
 

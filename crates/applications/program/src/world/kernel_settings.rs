@@ -3,15 +3,23 @@
 
 use std::collections::BTreeMap;
 
-use seedstorm_application::settings::{CpuLevel, FixedResult, MachineLimits};
+use seedstorm_application::settings::{CpuLevel, FixedResult, MachineLimits, Scheduling};
 use seedstorm_model::protocol::ParamError;
 use seedstorm_supervisor::accounts::{Accounts, GROUPS, USERS};
-use seedstorm_supervisor::{Cpu, Limits, errno_number, system_call_number};
+use seedstorm_supervisor::{Cpu, Granularity, Limits, errno_number, system_call_number};
 
 pub(crate) fn cpu(level: CpuLevel) -> Cpu {
     match level {
         CpuLevel::V2 => Cpu::V2,
         CpuLevel::V3 => Cpu::V3,
+    }
+}
+
+pub(crate) fn granularity(scheduling: Scheduling) -> Granularity {
+    match scheduling {
+        Scheduling::Instructions => Granularity::Instructions,
+        Scheduling::SystemCalls => Granularity::SystemCalls,
+        Scheduling::Coarse => Granularity::Coarse,
     }
 }
 

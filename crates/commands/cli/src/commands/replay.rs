@@ -10,7 +10,8 @@ use crate::options::run_output::RunOutput;
 use crate::options::scenario_args::ScenarioArgs;
 use crate::options::single_run::Options;
 use crate::options::state_args::StateArgs;
-use crate::pipeline::recording::Recording;
+use crate::pipeline::inspector::INSPECTOR;
+use crate::pipeline::recording::{Recorders, Recording};
 use crate::pipeline::reproducer_file::create_reproducer;
 use crate::pipeline::run_request::RunRequest;
 use crate::report::TextFormat;
@@ -102,7 +103,7 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     let nodes = args.state.nodes(&request)?;
     let _pending = pending_files::hold(runner);
     let (traces, captures) = (args.output.open(None)?, args.output.captures(runner)?);
-    let options = RunOptions {
+    let mut options = RunOptions {
         until: args.state.until,
         nodes,
         tracer: traces.tracer(),
@@ -111,6 +112,8 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         inspection: captures.as_ref().map(|it| it.inspection()).unwrap_or_default(),
         ..RunOptions::default()
     };
+    let diagnoser = INSPECTOR.get().diagnoser().filter(|_| args.state.until.is_none());
+    let recorders = Recorders::attach(runner, &reproducer, diagnoser.as_deref(), &mut options);
     let run_result =
         args.output.record(traces, request.names(), || request.run_timed(options, console)).map_err(|mut error| {
             if !changes.likely.is_empty() && error.exit != Exit::Interrupted {
@@ -120,7 +123,7 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         })?;
     captures.map(|it| it.finish(&|note| console.print_note(note))).transpose()?;
     args.state.note_early_end(&run_result.outcome, console);
-    compare(args, request, (&reproducer, &changes), (&run_result, notes), console)
+    compare(args, request, (&reproducer, &changes), (&run_result, recorders, notes), console)
 }
 
 /// Compares a run with its reproducer, and reports it. If a change has made the violation go, a nearby run may have it.
@@ -128,7 +131,7 @@ fn compare(
     args: &Args,
     request: RunRequest<'_>,
     (reproducer, changes): (&Reproducer, &Changes),
-    (run_result, mut notes): (&RunResult, Vec<String>),
+    (run_result, recorders, mut notes): (&RunResult, Option<Recorders<'_>>, Vec<String>),
     console: &mut Console,
 ) -> Result<Exit, CliError> {
     let mut comparison = ReplayDiff::after(changes, reproducer, &run_result.outcome);
@@ -146,12 +149,12 @@ fn compare(
             notes.push(saved.clone());
             let diff = ReplayDiff::after(changes, reproducer, &found.outcome);
             let comparison = ReplayDiff { nearby_runs: Some(runs), ..diff };
-            let exit = report(args, &request, (reproducer, comparison), &found, notes, console);
+            let exit = report(args, &request, (reproducer, comparison), (&found, None), notes, console);
             console.print_note(&saved);
             return exit;
         }
     }
-    report(args, &request, (reproducer, comparison), run_result, notes, console)
+    report(args, &request, (reproducer, comparison), (run_result, recorders), notes, console)
 }
 
 /// Writes the reproducer of a nearby run beside the old one. Returns a note that says where, or why not.
@@ -182,7 +185,7 @@ fn report(
     args: &Args,
     request: &RunRequest<'_>,
     (reproducer, comparison): (&Reproducer, ReplayDiff),
-    run_result: &RunResult,
+    (run_result, recorders): (&RunResult, Option<Recorders<'_>>),
     notes: Vec<String>,
     console: &mut Console,
 ) -> Result<Exit, CliError> {
@@ -201,8 +204,7 @@ fn report(
         found.notes.push(note);
     }
     if has_story {
-        let recording =
-            request.rerun_to_record(outcome, None).and_then(|it| it.ok_or_else(|| request.nondeterminism()));
+        let recording = request.record_replay(outcome, recorders);
         if has_answer && recording.is_err() {
             print_verdict(args, request, &found, console);
         }

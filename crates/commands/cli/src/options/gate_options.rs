@@ -157,7 +157,7 @@ impl GateOptions {
                 Some(time) => TimeLimit::ForSeeds(Instant::now() + time),
                 None => TimeLimit::None,
             },
-            keeps_time_to_shrink: is_test(job) && self.time.is_none() && files.shrinks(),
+            reports_late_findings: is_test(job) && self.time.is_none(),
             ..Campaign::new(job, 0..0, files)
         }
     }

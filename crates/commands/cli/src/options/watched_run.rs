@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use crate::pipeline::inspector::DiagnosisRequest;
-use crate::pipeline::recording::Recording;
+use crate::pipeline::recording::{Recorders, Recording};
 use crate::pipeline::run_request::{RunRequest, nondeterminism_error};
 use crate::report::terminal::{count, plural};
 use crate::terminal::console::Console;
@@ -51,6 +51,20 @@ impl RunRequest<'_> {
     ) -> Result<Option<Recording>, CliError> {
         let _spinner = Spinner::start("recording the run");
         Recording::of(self, outcome, (None, DiagnosisRequest { until, ..Default::default() }), interrupt::stop_flag())
+    }
+
+    /// The same for a replay, with few further runs. It is not repeated if these recorders have seen it.
+    pub(crate) fn record_replay(
+        &self,
+        outcome: &Outcome,
+        recorders: Option<Recorders<'_>>,
+    ) -> Result<Recording, CliError> {
+        let _spinner = Spinner::start("recording the run");
+        let (options, stop) = (|| DiagnosisRequest { is_quick: true, ..Default::default() }, interrupt::stop_flag());
+        match recorders.and_then(|it| it.finish(self, outcome, options(), stop)) {
+            Some(recording) => Ok(recording),
+            None => Recording::of(self, outcome, (None, options()), stop)?.ok_or_else(|| self.nondeterminism()),
+        }
     }
 }
 

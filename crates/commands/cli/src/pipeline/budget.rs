@@ -21,6 +21,9 @@ pub const GRACE: Duration = Duration::from_secs(4);
 const RUNS_TO_RECHECK: u32 = 2;
 const RUNS_TO_EXPLAIN: u32 = 3;
 
+/// How long before the end of all work the search of a store's test ends at the latest.
+const AFTER_STORE_SEARCH: Duration = Duration::from_secs(7);
+
 /// The default of `--shrink-time` for protocols whose events take long.
 const SLOW_SHRINK_TIME: Duration = Duration::from_secs(120);
 
@@ -67,8 +70,8 @@ struct Demand {
     estimate: Option<Duration>,
     /// Whether the determinism check is off, as it is for a large suite.
     skips_recheck: bool,
-    /// Whether the search leaves time to shrink a finding that it may make at its very end.
-    keeps_time_to_shrink: bool,
+    /// Whether each finding gets its report even after the limit, since the search keeps little time for one.
+    reports_late_findings: bool,
     has_failed_run: bool,
     /// The number of runs in which no accepted flaky test has failed.
     steady_runs: i64,
@@ -136,8 +139,8 @@ impl Shared {
             reserved += first_run * RUNS_TO_EXPLAIN * demand.reports() + self.shrinking_within;
             all += self.shrinking_beyond;
         }
-        if demand.keeps_time_to_shrink {
-            reserved = reserved.max(total / 4);
+        if demand.reports_late_findings {
+            reserved = reserved.max(AFTER_STORE_SEARCH);
         }
         let seeds = (total + GRACE).saturating_sub(reserved).max(total / 2);
         // Broken calls find more than further seeds do, so they leave at most a fifth of the time to what follows.
@@ -239,6 +242,12 @@ impl Budget {
         self.flag(&self.shared.ends_all)
     }
 
+    /// The flag that cancels the one run without which a finding has no report.
+    pub(super) fn report_flag(&self) -> &AtomicBool {
+        let ignores_limit = self.shared.demand().reports_late_findings;
+        if ignores_limit { self.shared.clock.interrupt } else { self.final_flag() }
+    }
+
     pub fn is_over(&self) -> bool {
         self.final_flag().load(Ordering::Relaxed)
     }
@@ -266,8 +275,8 @@ impl Budget {
         self.update(|demand| demand.skips_recheck = true);
     }
 
-    pub(super) fn keep_time_to_shrink(&self) {
-        self.update(|demand| demand.keeps_time_to_shrink = true);
+    pub(super) fn report_late_findings(&self) {
+        self.update(|demand| demand.reports_late_findings = true);
     }
 
     /// An accepted flaky test has failed in a run that is yet to be noted.
@@ -306,8 +315,8 @@ impl Budget {
     /// Gives the next of this many cases its part of that time.
     pub fn with_share<T>(&self, share: Share, cases: usize, work: impl FnOnce(Option<Duration>) -> T) -> T {
         let began = self.elapsed();
-        // The time that was kept suffices for one finding.
-        let most = if self.shared.demand().keeps_time_to_shrink { 1 } else { MOST_SHARES };
+        // What such a search leaves suffices for one finding at most.
+        let most = if self.shared.demand().reports_late_findings { 1 } else { MOST_SHARES };
         let result = work(self.time_for(share).map(|left| left / cases.clamp(1, most) as u32));
         self.update(|demand| demand.spent_on_shrinking += self.shared.elapsed() - began);
         result

@@ -33,8 +33,8 @@ pub struct Campaign<'a> {
     /// Whether the frequencies of these runs become what is usual.
     pub saves_frequencies: bool,
     pub limit: TimeLimit,
-    /// Whether a quarter of a strict limit is kept for a finding, even while there is none.
-    pub keeps_time_to_shrink: bool,
+    /// Whether a finding gets its report even if that exceeds a strict limit.
+    pub reports_late_findings: bool,
     pub clock: Clock,
     pub files: &'a Files,
 }
@@ -94,7 +94,7 @@ impl<'a> Campaign<'a> {
             is_guided: false,
             saves_frequencies: false,
             limit: TimeLimit::None,
-            keeps_time_to_shrink: false,
+            reports_late_findings: false,
             clock: Clock::real(),
             files,
         }

@@ -65,8 +65,8 @@ impl<'a> Pipeline<'a> {
         if campaign.options.sample.one_in == 0 {
             budget.note_no_recheck();
         }
-        if campaign.keeps_time_to_shrink {
-            budget.keep_time_to_shrink();
+        if campaign.reports_late_findings {
+            budget.report_late_findings();
         }
         Self::with_budget(budget, job, campaign.options.jobs, campaign.files, listener)
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use seedstorm_base::rng::Seed;
@@ -16,7 +17,7 @@ use super::budget::Share;
 use super::case::{Case, Pipeline};
 use super::files::save_shrunk;
 use super::inspector::{Diagnoser, DiagnosisRequest, INSPECTOR, KnownCause};
-use super::recording::Recording;
+use super::recording::{Recorders, Recording};
 use super::reproducer_file::default_output;
 use super::run_page::Extras;
 use super::run_request::RunRequest;
@@ -27,7 +28,7 @@ use crate::report::terminal::plural;
 use crate::terminal::error::CliError;
 use crate::terminal::events::{Activity, Event};
 use crate::terminal::exit::Exit;
-use crate::terminal::shell::command;
+use crate::terminal::shell::{command, quote};
 use crate::terminal::test_process;
 
 /// Minimum number of runs that must fit into the budget of the search for a shrunk scenario.
@@ -55,19 +56,36 @@ impl Pipeline<'_> {
         let comparison = Comparison { diagnoser: diagnoser.as_deref(), known: None, marks_drawn_settings: true };
         let work = |(place, case): (usize, &mut Case)| {
             self.listener.on(Event::Began(Activity::Explaining { place, count }));
-            self.verify(case)?.map_or(Ok(()), |outcome| self.explain(case, &outcome, comparison))
+            let mut options = RunOptions::default();
+            let diagnoser = comparison.diagnoser.filter(|_| case.outcome.is_none() && self.needs_recording(case));
+            let recorders = Recorders::attach(self.job.runner, &case.reproducer, diagnoser, &mut options);
+            let Some(outcome) = self.verify_with(case, options)? else { return Ok(()) };
+            let options = DiagnosisRequest { is_single_run: !self.files.has_reports, ..DiagnosisRequest::default() };
+            let recording =
+                recorders.and_then(|it| it.finish(&self.request(case), &outcome, options, self.budget.final_flag()));
+            self.explain_with(case, (&outcome, recording), comparison)
         };
+        let may_go_on = |_: &_| !self.budget.report_flag().load(Ordering::Relaxed);
         // An error in one case does not keep the others from their reports.
-        let results: Vec<_> = cases.iter_mut().enumerate().take_while(|_| !self.budget.is_over()).map(work).collect();
+        let results: Vec<_> = cases.iter_mut().enumerate().take_while(may_go_on).map(work).collect();
         results.into_iter().try_for_each(unless_cancelled)
+    }
+
+    /// Whether the explanation of a case has requests and logs.
+    fn needs_recording(&self, case: &Case) -> bool {
+        self.files.has_reports || case.reproducer.verdict.iter().any(|it| Conflict::of(&it.evidence).is_some())
     }
 
     /// Returns the outcome of a case's run, or `None` if it is not the one that was saved.
     pub fn verify(&self, case: &mut Case) -> Result<Option<Outcome>, CliError> {
+        self.verify_with(case, RunOptions::default())
+    }
+
+    fn verify_with(&self, case: &mut Case, options: RunOptions<'_>) -> Result<Option<Outcome>, CliError> {
         if let Some(outcome) = case.outcome.take() {
             return Ok(Some(outcome));
         }
-        let run = || self.request(case).run_until(RunOptions::default(), self.budget.final_flag());
+        let run = || self.request(case).run_until(options, self.budget.report_flag());
         let outcome = catch_panic(run).map_err(|panic| panicked_at_start(case.seed, &panic))??.outcome;
         if case.reproducer.digest == Some(outcome.digest) {
             return Ok(Some(outcome));
@@ -92,15 +110,27 @@ impl Pipeline<'_> {
     /// Writes the report of a case. Without reports, a state machine's run still gets its story, and a wrong result of
     /// a store its nodes and faults.
     pub fn explain(&self, case: &mut Case, outcome: &Outcome, comparison: Comparison<'_>) -> Result<(), CliError> {
+        self.explain_with(case, (outcome, None), comparison)
+    }
+
+    /// The same, for a run that may have been recorded already.
+    fn explain_with(
+        &self,
+        case: &mut Case,
+        (outcome, recording): (&Outcome, Option<Recording>),
+        comparison: Comparison<'_>,
+    ) -> Result<(), CliError> {
         let (request, stop) = (self.request(case), self.budget.final_flag());
         if !self.files.has_reports && !request.runner.capabilities().has_requests_and_logs {
             case.kept.explanation = request.explain(outcome, stop);
         } else if !self.files.has_reports && outcome.violation.iter().any(|it| Conflict::of(&it.evidence).is_some()) {
             let options = DiagnosisRequest { is_single_run: true, ..DiagnosisRequest::default() };
-            match Recording::of(&request, outcome, (comparison.diagnoser, options), stop)? {
+            let record = || Recording::of(&request, outcome, (comparison.diagnoser, options), stop);
+            match recording.map_or_else(record, |recording| Ok(Some(recording)))? {
                 Some(recording) => store_answer(recording.answer, &mut case.kept),
                 None => self.note_difference(case),
             }
+            return Ok(());
         }
         // The page of a run that exceeded its event budget is very large, and shows no more than the text report.
         if !self.files.has_reports || outcome.is_endless() {
@@ -114,7 +144,8 @@ impl Pipeline<'_> {
         let why = case.kept.why.as_deref().unwrap_or_default();
         let link = self.summary_link();
 
-        let extras = Extras { why, diagnoser, known, summary_link: link.as_deref(), ..Extras::default() };
+        let (recording, summary_link) = (recording.as_ref(), link.as_deref());
+        let extras = Extras { recording, why, diagnoser, known, summary_link, ..Extras::default() };
         match SavedReport::of((&run, outcome), (case.kept.reproducer.as_ref(), &case.kept.replay), extras, stop) {
             Err(error) if error.exit == Exit::Nondeterministic => self.note_difference(case),
             report => report?.add_to(&mut case.kept),
@@ -131,9 +162,14 @@ impl Pipeline<'_> {
     pub(super) fn shrink_all(&self, cases: &mut [Case]) -> Result<(), CliError> {
         let cases: Vec<&mut Case> = cases.iter_mut().filter(|case| case.differed.is_none()).collect();
         let count = cases.len();
-        for (place, case) in cases.into_iter().enumerate().take_while(|_| self.may_shrink()) {
-            self.listener.on(Event::Began(Activity::Shrinking { place, count }));
-            self.shrink(case, count - place)?;
+        for (place, case) in cases.into_iter().enumerate() {
+            if self.may_shrink() {
+                self.listener.on(Event::Began(Activity::Shrinking { place, count }));
+                self.shrink(case, count - place)?;
+            } else if self.files.shrinks() && !self.budget.is_interrupted() {
+                let shrink = command(&format!("shrink {}", quote(&case.kept.reproducer)));
+                case.kept.why = Some(format!("not shrunk: the time limit was reached; use {shrink}"));
+            }
         }
         Ok(())
     }

@@ -8,10 +8,10 @@ use seedstorm_base::ids::NodeNames;
 use seedstorm_base::time::Time;
 use seedstorm_campaign::campaign::answer::Answer;
 use seedstorm_campaign::chances::{Chance, FailedRun};
-use seedstorm_campaign::runner::Runner;
 use seedstorm_campaign::runner::inspection::Inspection;
+use seedstorm_campaign::runner::{RunOptions, Runner};
 use seedstorm_campaign::slot::{General, Slot};
-use seedstorm_kernel::scenario::Reproducer;
+use seedstorm_kernel::scenario::{Reproducer, Scenario};
 use seedstorm_kernel::sim::{Outcome, Tracer};
 use seedstorm_model::fault::FaultPlan;
 
@@ -48,6 +48,20 @@ pub trait Diagnoser: Sync {
         request: DiagnosisRequest<'_>,
         stop: &AtomicBool,
     ) -> Result<Option<Box<dyn Diagnosis>>, CliError>;
+
+    /// Lets the run with these options record itself, so that its diagnosis need not repeat it.
+    fn attach(&self, scenario: &Scenario, plan: &FaultPlan, options: &mut RunOptions<'_>) -> Box<dyn Attached + '_>;
+}
+
+/// Records a run that the caller makes.
+pub trait Attached {
+    /// Explains that run after its end.
+    fn diagnose(
+        self: Box<Self>,
+        run: FailedRun<'_>,
+        request: DiagnosisRequest<'_>,
+        stop: &AtomicBool,
+    ) -> Box<dyn Diagnosis>;
 }
 
 /// What the caller knows or wants besides the run.
@@ -61,6 +75,8 @@ pub struct DiagnosisRequest<'a> {
     pub known: Option<&'a KnownCause>,
     /// Whether only the failing run is recorded, and no further run looks for the cause.
     pub is_single_run: bool,
+    /// Whether only a few further runs look for the cause, if the system is a replicated store.
+    pub is_quick: bool,
 }
 
 /// What is known about a failure that needs no fault.

@@ -1,6 +1,6 @@
 //! Makes the variations of a failed run, records them, and says whether they still have its failure.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
@@ -25,6 +25,7 @@ use seedstorm_oracle::experiment::Experiment;
 use seedstorm_oracle::script::Reading;
 
 use super::confirmation::{Check, Verdict};
+use crate::early_end;
 
 /// Why a run could not be recorded.
 #[derive(Debug)]
@@ -40,6 +41,10 @@ pub(crate) enum DiagnosisError {
 /// How many recorded runs are kept for other failures.
 const MOST_SHARED: usize = 3;
 
+/// How many variations the quick diagnosis of a store makes if they end early, and if they do not. With the failed run
+/// and the cost of recording, that is less than four seeds.
+const QUICK_RUNS: [u32; 2] = [3, 2];
+
 struct RecordedRun {
     setup: (Scenario, FaultPlan),
     outcome: Outcome,
@@ -50,47 +55,68 @@ struct RecordedRun {
 #[derive(Default)]
 pub(crate) struct SharedRuns(Mutex<Vec<Arc<RecordedRun>>>);
 
-/// Makes a run up to an instant or to its end, and returns its account without secrets.
+/// Collects the account of a run.
+pub(crate) struct AccountRecorder {
+    recorder: Rc<RefCell<Recorder>>,
+    secrets: Secrets,
+}
+
+impl AccountRecorder {
+    /// Adds itself to the options of a run.
+    pub(crate) fn attach(scenario: &Scenario, plan: &FaultPlan, options: &mut RunOptions<'_>) -> Self {
+        let recorder = Rc::new(RefCell::new(Recorder::for_plan(plan)));
+        let secrets = Secrets::of_scenario(scenario);
+        if !secrets.is_empty() {
+            recorder.borrow_mut().omit_data();
+        }
+        let (traced, captured, mut other) = (Rc::clone(&recorder), Rc::clone(&recorder), options.tracer.take());
+        options.tracer = Some(Box::new(move |record| {
+            traced.borrow_mut().observe(record);
+            if let Some(other) = &mut other {
+                other(record);
+            }
+        }));
+        options.inspection.capture = Some(Box::new(move |event| captured.borrow_mut().capture(event)));
+        Self { recorder, secrets }
+    }
+
+    /// The account of the run that had this outcome, without secrets.
+    pub(crate) fn finish(self, FailedRun { runner, scenario, plan, outcome }: FailedRun<'_>) -> Account {
+        let (mut recorder, secrets) = (self.recorder.take(), self.secrets);
+        let settings = (scenario.protocol == PROTOCOL).then(|| stored::read(&scenario.params).ok()).flatten();
+        if let Some(stepping) = settings.and_then(|it| it.stepping) {
+            recorder.remove_holds();
+            let script = stepping.experiment.as_ref().and_then(Experiment::script);
+            if script.is_some_and(|script| matches!(script.reading, Reading::Rows { .. })) {
+                recorder.remove_reading();
+            }
+        }
+        let mut account = recorder.finish_run([plan, &outcome.plan], &runner.node_names(scenario));
+        account.add_delays(&outcome.delays, plan);
+
+        for entry in account.entries.iter_mut().filter(|_| !secrets.is_empty()) {
+            for text in entry.details.iter_mut().chain([&mut entry.text, &mut entry.outcome]) {
+                *text = secrets.mask(text);
+            }
+        }
+        account
+    }
+}
+
+/// Makes a run up to an instant or to its end, and returns its account.
 pub(super) fn record(
     (runner, scenario, plan): (&dyn Runner, &Scenario, &FaultPlan),
-    (mut tracer, until): (Option<Tracer>, Option<Time>),
+    (tracer, until): (Option<Tracer>, Option<Time>),
     stop: &AtomicBool,
 ) -> Result<(Outcome, Account), DiagnosisError> {
-    let recorder = Rc::new(RefCell::new(Recorder::for_plan(plan)));
-    let secrets = Secrets::of_scenario(scenario);
-    if !secrets.is_empty() {
-        recorder.borrow_mut().omit_data();
-    }
-    let (traced, captured) = (Rc::clone(&recorder), Rc::clone(&recorder));
-    let tracer: Tracer = Box::new(move |record| {
-        traced.borrow_mut().observe(record);
-        if let Some(tracer) = &mut tracer {
-            tracer(record);
-        }
-    });
-    let mut options = RunOptions { tracer: Some(tracer), until, stop: Some(stop), ..RunOptions::default() };
-    options.inspection.capture = Some(Box::new(move |event| captured.borrow_mut().capture(event)));
+    let mut options = RunOptions { tracer, until, stop: Some(stop), ..RunOptions::default() };
+    let recorder = AccountRecorder::attach(scenario, plan, &mut options);
     let result =
         logs::read_during(None, || runner.run(scenario, plan.clone(), options)).map_err(DiagnosisError::Scenario)?;
     if result.interrupted {
         return Err(DiagnosisError::Interrupted);
     }
-    let settings = (scenario.protocol == PROTOCOL).then(|| stored::read(&scenario.params).ok()).flatten();
-    if let Some(stepping) = settings.and_then(|it| it.stepping) {
-        recorder.borrow_mut().remove_holds();
-        let script = stepping.experiment.as_ref().and_then(Experiment::script);
-        if script.is_some_and(|script| matches!(script.reading, Reading::Rows { .. })) {
-            recorder.borrow_mut().remove_reading();
-        }
-    }
-    let mut account = recorder.take().finish_run([plan, &result.outcome.plan], &runner.node_names(scenario));
-    account.add_delays(&result.outcome.delays, plan);
-
-    for entry in account.entries.iter_mut().filter(|_| !secrets.is_empty()) {
-        for text in entry.details.iter_mut().chain([&mut entry.text, &mut entry.outcome]) {
-            *text = secrets.mask(text);
-        }
-    }
+    let account = recorder.finish(FailedRun { runner, scenario, plan, outcome: &result.outcome });
     Ok((result.outcome, account))
 }
 
@@ -102,12 +128,22 @@ pub(super) struct Reruns<'a> {
     /// of a race follow each other in it.
     undisturbed: Scenario,
     is_stepped: bool,
+    /// When the variations end, if that is early.
+    end: Option<Time>,
+    /// How many have been asked for, and how many may be made.
+    wanted: Cell<u32>,
+    most: u32,
     shared: &'a SharedRuns,
     stop: &'a AtomicBool,
 }
 
 impl<'a> Reruns<'a> {
-    pub(super) fn new(run: FailedRun<'a>, failing: &'a Account, shared: &'a SharedRuns, stop: &'a AtomicBool) -> Self {
+    pub(super) fn new(
+        run: FailedRun<'a>,
+        failing: &'a Account,
+        (shared, is_quick): (&'a SharedRuns, bool),
+        stop: &'a AtomicBool,
+    ) -> Self {
         let (mut undisturbed, mut is_stepped) = (run.scenario.clone(), false);
         if undisturbed.protocol == PROTOCOL
             && stored::read(&undisturbed.params).is_ok_and(|it| it.suite || it.stepping.is_some())
@@ -122,7 +158,21 @@ impl<'a> Reruns<'a> {
             });
         }
         let cause = run.outcome.violation.as_ref().map(|it| FailureCause::of(&it.evidence));
-        Self { run, failing, cause, undisturbed, is_stepped, shared, stop }
+        let end = run.outcome.violation.as_ref().and_then(|it| early_end::end_of(run.scenario, run.plan, it.at));
+        let is_limited = is_quick && early_end::is_of_store(run.scenario);
+        let most = if is_limited { QUICK_RUNS[usize::from(end.is_none())] } else { u32::MAX };
+        Self { run, failing, cause, undisturbed, is_stepped, end, wanted: Cell::new(0), most, shared, stop }
+    }
+
+    /// Counts a variation, and returns whether it may be made.
+    fn may_run(&self) -> bool {
+        self.wanted.set(self.wanted.get() + 1);
+        self.is_complete()
+    }
+
+    /// Whether all variations so far have been made.
+    pub(super) fn is_complete(&self) -> bool {
+        self.wanted.get() <= self.most && !self.stop.load(Ordering::Relaxed)
     }
 
     pub(super) fn has_faults(&self) -> bool {
@@ -154,14 +204,14 @@ impl<'a> Reruns<'a> {
 
     /// Records a run without faults. Returns `None` if it has no result.
     pub(super) fn recorded(&self, plan: &FaultPlan) -> Option<(Verdict, Arc<Account>)> {
-        let (setup, shared) = ((self.undisturbed.clone(), plan.clone()), self.shared);
+        let (setup, shared) = (early_end::shortened(&self.undisturbed, plan.clone(), self.end), self.shared);
         let shared = || shared.0.lock().ok();
         let known = shared().and_then(|all| all.iter().find(|it| it.setup == setup).cloned());
         let run = known.or_else(|| {
-            if self.is_stopped() {
+            if !self.may_run() {
                 return None;
             }
-            let make = || record((self.run.runner, &setup.0, plan), (None, None), self.stop);
+            let make = || record((self.run.runner, &setup.0, &setup.1), (None, None), self.stop);
             let (outcome, account) = catch_panic(make).ok()?.ok()?;
             let run = Arc::new(RecordedRun { setup, outcome, account: Arc::new(account) });
             if let Some(mut all) = shared() {
@@ -171,10 +221,6 @@ impl<'a> Reruns<'a> {
             Some(run)
         })?;
         Some((self.verdict(&run.outcome), Arc::clone(&run.account)))
-    }
-
-    fn is_stopped(&self) -> bool {
-        self.stop.load(Ordering::Relaxed)
     }
 
     pub(super) fn check(&self, check: Check<'_>) -> Verdict {
@@ -197,12 +243,13 @@ impl<'a> Reruns<'a> {
     }
 
     fn rerun(&self, plan: FaultPlan, spared: Option<SparedFile>) -> Verdict {
-        if self.is_endless() || self.is_stopped() {
+        if self.is_endless() || !self.may_run() {
             return Verdict::Unclear;
         }
         let mut options = RunOptions { stop: Some(self.stop), ..RunOptions::default() };
         options.inspection.settings.spared = spared;
-        match logs::read_during(None, || catch_panic(|| self.run.runner.run(self.run.scenario, plan, options))) {
+        let (scenario, plan) = early_end::shortened(self.run.scenario, plan, self.end);
+        match logs::read_during(None, || catch_panic(|| self.run.runner.run(&scenario, plan, options))) {
             Ok(Ok(result)) if !result.interrupted => self.verdict(&result.outcome),
             _ => Verdict::Unclear,
         }

@@ -29,8 +29,17 @@ use super::translation::read_scenario;
 /// The sections of which a file states only the entries that differ from those of the project.
 pub(crate) const MERGED: [&str; 7] = ["boot", "budget", "clock", "disk", "network", "node", "workload"];
 /// The settings that a trial run may not find again.
-pub(crate) const KEPT_SETTINGS: &[&str] =
-    &["kill_within", "last_test", "only_test", "quiet_after", "run_tests", "start_date", "stepping"];
+pub(crate) const KEPT_SETTINGS: &[&str] = &[
+    "keep_alive",
+    "kill_within",
+    "last_test",
+    "only_test",
+    "quiet_after",
+    "run_tests",
+    "scheduling",
+    "start_date",
+    "stepping",
+];
 /// The fields that are not copied into the scenario.
 const OWN: [&str; 9] = ["compose", "disk", "network", "node", "only", "protocol", "recorded", "replicas", "suite"];
 

@@ -2,7 +2,7 @@
 
 use super::{CallResult, DONE, value};
 use crate::abi::{Errno, Ptr, SECOND, TIMESPEC, TIMEVAL, encode_time, u64s};
-use crate::machine::{Answer, ClockKind, Machine, Wait};
+use crate::machine::{Answer, ClockKind, Granularity, Machine, Wait};
 use crate::world::World;
 
 /// The unit of `times` and of `/proc`.
@@ -17,6 +17,8 @@ const OVERSLEPT: [u64; 2] = [50_000, 2_000_000];
 const OVERSLEPT_IN_TALK: [u64; 2] = [500_000, 10_000_000];
 /// The shortest nap of that monitor. Threads that look for work take shorter ones.
 const MONITOR: u64 = 20_000;
+/// With [`Granularity::Coarse`], timeouts expire at multiples of this time, so that one turn serves several threads.
+const GRID: u64 = 1_000_000;
 
 /// A `struct rusage` with this processor time, all of which counts as user time.
 pub(super) fn encode_usage(time: u64) -> Vec<u8> {
@@ -45,14 +47,20 @@ impl<W: World> Machine<W> {
     pub(crate) fn has_expired(&mut self, thread: usize, timeout: Option<u64>) -> bool {
         let deadline = self.threads[thread].deadline.or(timeout.map(|timeout| {
             let slack = if timeout > 0 { self.world.settings().timer_slack.0 } else { 0 };
-            self.now.saturating_add(timeout).saturating_add(slack)
+            let end = self.now.saturating_add(timeout).saturating_add(slack);
+            if timeout >= MONITOR && self.is_coarse() { end.checked_next_multiple_of(GRID).unwrap_or(end) } else { end }
         }));
         self.threads[thread].deadline = deadline;
         deadline.is_some_and(|deadline| self.now >= deadline)
     }
 
+    fn is_coarse(&self) -> bool {
+        self.scheduler.granularity == Granularity::Coarse
+    }
+
     fn sleep(&mut self, thread: usize, time: u64) -> CallResult {
-        let [more, most] = if time >= MONITOR && self.is_in_session(thread) { OVERSLEPT_IN_TALK } else { OVERSLEPT };
+        let is_long = time >= MONITOR && (self.is_coarse() || self.is_in_session(thread));
+        let [more, most] = if is_long { OVERSLEPT_IN_TALK } else { OVERSLEPT };
         let (it, mut overslept) = (&mut self.threads[thread], 0);
         if (1..=NAP).contains(&time) && it.deadline.is_none() {
             overslept = (it.naps * more).min(most);

@@ -147,7 +147,7 @@ impl<W: World> Machine<W> {
 
     /// A thread may wake another one if it is known to go on afterwards, without single steps before the time `until`.
     fn prepare_futexes(&mut self, index: usize, until: u64) {
-        let goes_on = self.world.next_random().is_some_and(|drawn| !Self::switches_after_wake(drawn))
+        let goes_on = self.world.next_random().is_some_and(|drawn| !self.scheduler.switches_after_wake(drawn))
             && self.undelayed_points(index, DelayPoint::Handoff) > 0;
         let may_wake =
             goes_on && !self.awaits_handoff() && self.next_steps_at().saturating_sub(WRITTEN as u64) >= until;
@@ -225,7 +225,7 @@ impl<W: World> Machine<W> {
         let keeps_running = self.scheduler.ready.len() == ready
             || is_futex
                 && std::mem::take(&mut self.scheduler.has_woken)
-                && !Self::switches_after_wake(self.world.random());
+                && !self.scheduler.switches_after_wake(self.world.random());
         let has_yielded = std::mem::take(&mut self.scheduler.has_yielded);
         goes_on && keeps_running && !has_yielded && matches!(answer, Answer::Return(value) if value == result)
     }

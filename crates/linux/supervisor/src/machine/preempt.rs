@@ -3,7 +3,7 @@
 //! Now and then a thread is single-stepped for a few instructions, and then another one runs. Each step costs as much
 //! as a system call, so steps have a budget. A fault can also preempt a thread at an exact place, and for longer.
 
-use super::scheduler::{Preemption, Stage};
+use super::scheduler::{Granularity, Preemption, Stage};
 use super::{Machine, Next, State};
 use crate::abi::SECOND;
 use crate::guest::Stop;
@@ -29,6 +29,11 @@ impl<W: World> Machine<W> {
     /// Sets whether turns are short, so that a preemption can begin inside a burst of work.
     pub fn set_short_turns(&mut self, are_short: bool) {
         self.scheduler.has_short_turns = are_short;
+    }
+
+    /// Sets where threads are preempted at random. The preemptions and delays of faults do not depend on it.
+    pub fn set_granularity(&mut self, granularity: Granularity) {
+        self.scheduler.granularity = granularity;
     }
 
     /// Sets when the turn ends at the latest. Returns when its time slice does.
@@ -87,6 +92,9 @@ impl<W: World> Machine<W> {
 
     /// From when on the budget allows single steps again.
     pub(super) fn next_steps_at(&self) -> u64 {
+        if self.scheduler.granularity != Granularity::Instructions {
+            return u64::MAX;
+        }
         self.scheduler.stepped.checked_sub(BUDGET[0]).map_or(0, |over| (over / BUDGET[1] + 1) * SECOND)
     }
 

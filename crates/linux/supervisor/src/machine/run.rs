@@ -145,11 +145,6 @@ impl<W: World> Machine<W> {
         Answer::Return(-i64::from(libc::EINTR))
     }
 
-    /// Whether a thread that has woken another one is descheduled, by this random number.
-    pub(super) fn switches_after_wake(drawn: u64) -> bool {
-        drawn & 1 == 0
-    }
-
     /// Gives a thread its answer. Returns `false` if it does not go on.
     fn continues(&mut self, index: usize, answer: Option<Answer>) -> bool {
         let has_woken = std::mem::take(&mut self.scheduler.has_woken);
@@ -177,7 +172,7 @@ impl<W: World> Machine<W> {
         if let Some(Answer::Return(value)) = answer
             && has_woken
             && !self.scheduler.ready.is_empty()
-            && Self::switches_after_wake(self.world.random())
+            && self.scheduler.switches_after_wake(self.world.random())
         {
             self.deschedule(index, Next::Return(value));
             return false;

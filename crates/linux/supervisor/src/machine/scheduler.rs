@@ -5,12 +5,26 @@ use std::collections::BinaryHeap;
 
 use super::jitter::MachineJitter;
 
-/// A context switch can follow one in this many system calls.
-const SWITCH: u64 = 16;
+/// A context switch can follow one in this many system calls, and one in this many that wake a thread.
+const SWITCH: [u64; 2] = [16, 2];
+/// The same with [`Granularity::Coarse`].
+const COARSE_SWITCH: [u64; 2] = [256, 8];
 /// How many system calls of other threads a descheduled thread can miss.
 const DESCHEDULED_FOR: u64 = 64;
 /// After how many system calls of other threads a busy-waiting thread checks its condition again.
 const PARKED_FOR: u64 = 256;
+
+/// How many orders of threads a machine tries. Each context switch and each single step costs real time.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Granularity {
+    /// Threads are preempted at random system calls, and between random instructions.
+    #[default]
+    Instructions,
+    /// Threads are preempted only at system calls.
+    SystemCalls,
+    /// They are preempted at fewer system calls, short sleeps take longer, and timeouts expire together.
+    Coarse,
+}
 
 /// A timer that fires. `wait` and `set` tell whether it has been cancelled or set again since.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -79,12 +93,13 @@ pub(crate) struct Scheduler {
     pub(super) not_before: u64,
     /// How many instructions have been single-stepped.
     pub(super) stepped: u64,
+    pub(crate) granularity: Granularity,
     pub(super) jitter: MachineJitter,
 }
 
 impl Scheduler {
     pub(super) fn new() -> Self {
-        Self { switches_after: SWITCH, ..Self::default() }
+        Self { switches_after: SWITCH[0], ..Self::default() }
     }
 
     pub(crate) fn schedule(&mut self, time: u64, event: Event) {
@@ -187,10 +202,19 @@ impl Scheduler {
             return false;
         }
         self.switches_after = 1;
-        while !random().is_multiple_of(SWITCH) {
+        while !random().is_multiple_of(self.switch_odds()[0]) {
             self.switches_after += 1;
         }
         true
+    }
+
+    fn switch_odds(&self) -> [u64; 2] {
+        if self.granularity == Granularity::Coarse { COARSE_SWITCH } else { SWITCH }
+    }
+
+    /// Whether a thread that has woken another one is descheduled, by this random number.
+    pub(super) fn switches_after_wake(&self, drawn: u64) -> bool {
+        drawn.is_multiple_of(self.switch_odds()[1])
     }
 
     /// How many calls a thread can make before the next random context switch, once another one is ready.

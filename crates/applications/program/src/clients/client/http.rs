@@ -1,4 +1,4 @@
-//! Requests by HTTP, each on a connection of its own.
+//! Requests by HTTP.
 
 use std::collections::BTreeMap;
 
@@ -9,22 +9,26 @@ use super::line::Line;
 use super::location::Location;
 use super::wrapped::{self, Values};
 use super::{Failed, NO_SUCH_OPERATION, request_for};
-use crate::http::{HOST, Response, parse, single_request};
+use crate::http::{HOST, Response, parse, request_of, single_request};
 
 /// Sends a request, and follows the redirects that keep its method and its body. After the others, such as 303, a write
-/// may have taken effect.
+/// may have taken effect. Without `keeps_alive`, it asks the server to close the connection.
 pub(super) async fn exchange(
     line: &mut Line,
     text: &str,
     headers: &BTreeMap<String, String>,
+    keeps_alive: bool,
 ) -> Result<Response, Failed> {
     let (method, rest) = text.split_once(' ').ok_or(NO_SUCH_OPERATION)?;
     let rest = rest.trim_start();
     let (path, body) = rest.split_once(' ').unwrap_or((rest, ""));
     let (mut path, mut headers) = (path.to_owned(), headers.clone());
+    let encode = if keeps_alive { request_of } else { single_request };
     loop {
-        line.send(&single_request(&format!("{method} {path} {body}"), &headers).ok_or(NO_SUCH_OPERATION)?).await?;
-        let response = line.receive(parse).await?;
+        line.send(&encode(&format!("{method} {path} {body}"), &headers).ok_or(NO_SUCH_OPERATION)?).await?;
+        let mut response = line.receive(parse).await?;
+        // A server that refuses a request may not have read its body, and would take that for the next request.
+        response.is_persistent &= keeps_alive && (body.is_empty() || (200..300).contains(&response.status));
         let status @ (307 | 308) = response.status else { return Ok(response) };
         let next = Location::parse(response.location.as_deref().unwrap_or_default(), &path);
         let next = next.map_err(|why| line.dead_end(&format!("HTTP {status} {why}")))?;
@@ -44,7 +48,7 @@ pub(super) async fn exchange(
 
 pub(super) async fn ask(requests: &HttpRequests, values: &Values, line: &mut Line, op: &Op) -> Result<Answer, Failed> {
     let text = request_for(op, [&requests.get, &requests.put, &requests.append, &requests.cas], str::to_owned)?;
-    let Response { status, body, .. } = exchange(line, &text, &requests.headers).await?;
+    let Response { status, body, .. } = exchange(line, &text, &requests.headers, false).await?;
     let text = String::from_utf8_lossy(&body).trim_end_matches('\n').to_owned();
     Ok(match (status, op) {
         (404, Op::Get(_)) => Answer::Value(None),

@@ -80,6 +80,13 @@ impl Network {
             is_quiet
         });
     }
+
+    /// Closes all idle connections.
+    pub(super) fn close_idle(&self) {
+        for (_, socket) in self.idle.take() {
+            let _ = self.sockets.borrow_mut().close(socket);
+        }
+    }
 }
 
 /// What has arrived, if that is whole: what it means, and its length. An error if it means nothing.
@@ -231,6 +238,18 @@ impl Line {
     /// Leaves it to the next operation.
     pub(super) fn keep(&mut self) {
         self.is_kept = self.received.is_empty();
+    }
+
+    /// The same, unless this many connections to its server are idle already.
+    pub(super) fn keep_at_most(&mut self, most: usize) {
+        if self.network.idle.borrow().iter().filter(|&&(to, _)| to == self.to).count() < most {
+            self.keep();
+        }
+    }
+
+    /// Whether its server has neither closed it nor sent anything that is unread.
+    pub(super) fn is_quiet(&self) -> bool {
+        self.network.sockets.borrow_mut().ready(self.socket) & libc::EPOLLIN as u32 == 0
     }
 
     pub(super) async fn send(&mut self, mut bytes: &[u8]) -> Result<(), Failed> {

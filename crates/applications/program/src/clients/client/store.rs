@@ -3,6 +3,7 @@
 
 mod answers;
 mod channel;
+mod keep_alive;
 mod login;
 mod operation;
 mod probe;
@@ -20,7 +21,7 @@ use std::task::{Context, Poll, Waker};
 
 use seedstorm_application::event::{Event, Order, Recovery, StoreEvent, StoreOrder};
 use seedstorm_application::secrets::Secrets;
-use seedstorm_application::settings::{Settings, StoreRequests};
+use seedstorm_application::settings::{RequestKind, Settings, StoreRequests};
 use seedstorm_application::store::{FAILED_OVER, Rehearsal, SERVED_WITHOUT_NODE};
 use seedstorm_base::ids::{ClientId, NodeId, OpId};
 use seedstorm_base::rng::Stream;
@@ -51,6 +52,8 @@ pub(crate) struct StoreClients {
     store: Rc<Store>,
     /// What the rehearsal has recorded, until the warm-up takes it.
     recorded: Option<Rehearsal>,
+    /// Whether HTTP connections stay open from the end of the warm-up until the faults stop.
+    keeps_alive: bool,
     /// The work for the latest order, unless it has ended.
     task: Option<Task<'static, ()>>,
     /// How far the store has recovered, and what the lifecycle knows about that.
@@ -105,11 +108,12 @@ impl StoreClients {
     ) -> Self {
         let endpoint = |server| Endpoint::new(cluster, node, server);
         let servers = settings.server_nodes(&cluster.application.layout).into_iter().map(endpoint).collect();
-        let (secrets, (now, wakes_at)) = (Secrets::of(settings), Default::default());
-        let channel = Channel { requests: requests.clone(), servers, transport, secrets, now, wakes_at };
+        let (secrets, (keeps_alive, now, wakes_at)) = (Secrets::of(settings), Default::default());
+        let channel = Channel { requests: requests.clone(), servers, transport, secrets, keeps_alive, now, wakes_at };
         let (store, recorded) = (Store::new(channel, Rc::clone(workload)), settings.rehearsal.as_deref().cloned());
         let (task, recovery, reported, open, progress) = Default::default();
-        Self { store: Rc::new(store), recorded, task, recovery, reported, open, progress }
+        let keeps_alive = settings.keep_alive == Some(true) && requests.kind() == RequestKind::Http;
+        Self { store: Rc::new(store), recorded, keeps_alive, task, recovery, reported, open, progress }
     }
 
     /// The processes of its requests, if these are commands.
@@ -145,6 +149,7 @@ impl StoreClients {
                 place_of(node).into_iter().for_each(|place| self.store.standings.borrow_mut()[place].is_exempt = true);
             }
             StoreOrder::Recover(within) => {
+                self.store.channel.end_keep_alive();
                 let recovery = Rc::clone(&self.recovery);
                 self.start(random, async move |requester| {
                     requester.store.ending.deadline.set(Some(requester.store.now() + within.0));
@@ -196,9 +201,10 @@ impl Client for StoreClients {
     fn on_order(&mut self, order: Order, random: Stream) {
         match order {
             Order::Start => {
-                let recorded = self.recorded.take();
+                let (recorded, keeps_alive) = (self.recorded.take(), self.keeps_alive);
                 self.start(random, async move |requester| {
                     let result = requester.warm_up(recorded).await;
+                    requester.store.channel.keeps_alive.set(keeps_alive);
                     requester.store.reports.borrow_mut().push(Event::WarmedUp(result).into());
                 });
             }

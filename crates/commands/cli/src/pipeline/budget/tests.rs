@@ -36,6 +36,21 @@ fn the_search_leaves_time_for_reports_only_if_it_has_found_something() {
 }
 
 #[test]
+fn the_test_of_a_store_searches_until_its_last_seconds_and_still_reports_a_late_finding() {
+    let of_store = || {
+        let (clock, budget) = budget(113, None, 2);
+        budget.report_late_findings();
+        (clock, budget)
+    };
+    assert_eq!(ends(of_store()), [110, 110, 117]);
+    let (clock, budget) = with_failure(of_store());
+    clock.pass(120);
+    assert!(budget.is_over() && !budget.report_flag().load(Ordering::Relaxed));
+    clock.interrupt.store(true, Ordering::Relaxed);
+    assert!(budget.report_flag().load(Ordering::Relaxed));
+}
+
+#[test]
 fn without_a_determinism_check_slow_runs_use_all_of_the_time() {
     assert_eq!(ends(budget(200, None, 60)), [100, 160, 204]);
     let (clock, budget) = budget(200, None, 60);

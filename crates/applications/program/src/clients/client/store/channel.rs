@@ -23,6 +23,9 @@ use crate::clients::client::redis::Said;
 use crate::clients::client::{Failed, fill, http, redis};
 use crate::launch::cluster::Cluster;
 
+/// How many HTTP connections to one server stay open while they are idle. Each may occupy one of its threads.
+pub(super) const MOST_IDLE: usize = 2;
+
 /// A server, and how clients reach it.
 pub(super) struct Endpoint {
     pub(super) node: NodeId,
@@ -67,6 +70,8 @@ pub(super) struct Channel {
     pub(super) servers: Vec<Endpoint>,
     pub(super) transport: Transport,
     pub(super) secrets: Secrets,
+    /// Whether HTTP connections stay open for further requests.
+    pub(super) keeps_alive: Cell<bool>,
     /// The time of the present turn, and the earliest one that a request waits for.
     pub(super) now: Cell<u64>,
     pub(super) wakes_at: Cell<Option<u64>>,
@@ -138,6 +143,23 @@ impl Channel {
         excerpt(&self.secrets.mask(&result.as_ref().map_or_else(|none| none.why.clone(), Response::to_string)))
     }
 
+    /// From now on, each HTTP request has a connection of its own.
+    pub(super) fn end_keep_alive(&self) {
+        if let (Transport::Sockets(network), true) = (&self.transport, self.keeps_alive.take()) {
+            network.close_idle();
+        }
+    }
+
+    /// Sends an HTTP request to the server at this place. Returns the status and the connection, if that stays open.
+    pub(super) async fn hold(&self, request: Request<'_>, place: usize, draws: &Draws) -> Option<(Status, Line)> {
+        let Transport::Sockets(network) = &self.transport else { return None };
+        let (text, server) = (self.secrets.reveal(&self.text(request, place).1), &self.servers[place]);
+        let headers = headers(&text, server, &self.secrets.reveal_in(&self.requests));
+        let mut line = Line::open(network, (server.node, server.port), draws.stream()).ok()?;
+        let response = http::exchange(&mut line, &text, &headers, true).await.ok()?;
+        response.is_persistent.then_some((Status::Http(response.status), line))
+    }
+
     pub(super) fn has_come(&self, at: u64) -> bool {
         if at > self.now.get() {
             self.wakes_at.set(Some(self.wakes_at.get().map_or(at, |known| known.min(at))));
@@ -200,10 +222,18 @@ impl Channel {
         (network, server): (&Rc<Network>, &Endpoint),
         random: Stream,
     ) -> Result<Response, Failed> {
+        if self.keeps_alive.get() {
+            // A server may have closed one in this turn. If it does so later, the outcome of the request is unknown.
+            network.close_disturbed();
+        }
         let mut line = Line::open(network, (server.node, server.port), random)?;
         let stated = self.secrets.reveal_in(&self.requests);
         let (status, body) = if self.requests.kind() == RequestKind::Http {
-            let response = http::exchange(&mut line, text, &headers(text, server, &stated)).await?;
+            let headers = headers(text, server, &stated);
+            let response = http::exchange(&mut line, text, &headers, self.keeps_alive.get()).await?;
+            if response.is_persistent && self.keeps_alive.get() {
+                line.keep_at_most(MOST_IDLE);
+            }
             (Status::Http(response.status), String::from_utf8_lossy(&response.body).into_owned())
         } else {
             let words = shlex::split(text).unwrap_or_default();

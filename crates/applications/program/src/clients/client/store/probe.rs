@@ -236,6 +236,7 @@ impl Requester<'_> {
                 has_lost_writes |= !is_readable(&write).await;
             }
         }
+        survey.supports_keep_alive = self.supports_keep_alive().await;
         store.report(StoreEvent::Rehearsed { survey: Some(Box::new(survey)), has_lost_writes });
     }
 }

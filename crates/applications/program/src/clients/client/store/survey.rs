@@ -229,6 +229,7 @@ impl Requester<'_> {
             readers,
             refusal_of_large_value,
             slowest: self.slowest.get(),
+            supports_keep_alive: false,
         };
         (survey, problem)
     }

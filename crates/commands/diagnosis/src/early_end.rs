@@ -1,0 +1,42 @@
+//! Ends the variations of a store's failed run soon after its violation.
+//!
+//! A history is checked only at the end of a run, so that a wrong result does not hide a later crash. But a run that
+//! only has to show whether the same failure occurs need not go that far.
+
+use seedstorm_application::spec::PROTOCOL;
+use seedstorm_application::stored;
+use seedstorm_base::time::{Span, Time};
+use seedstorm_kernel::scenario::{Scenario, with_explicit_plan};
+use seedstorm_model::fault::FaultPlan;
+
+/// For how long a variation goes on after the time of the violation, because its timing differs.
+const SLACK: Span = Span::secs(2);
+/// For how long its clients work at least, so that a failure which needs no fault has a fair chance to occur.
+const SHORTEST: Span = Span::secs(8);
+
+/// Whether a scenario tests a replicated store.
+pub(crate) fn is_of_store(scenario: &Scenario) -> bool {
+    scenario.protocol == PROTOCOL && stored::read(&scenario.params).is_ok_and(|it| it.store_requests().is_some())
+}
+
+/// When the variations of a run with a violation at this time end, if that is before the faults stop.
+pub(crate) fn end_of(scenario: &Scenario, plan: &FaultPlan, violated_at: Time) -> Option<Time> {
+    let end = (violated_at + SLACK).max(plan.start() + SHORTEST);
+    (end < Time::ZERO + scenario.run_for && is_of_store(scenario)).then_some(end)
+}
+
+/// A run that is the same up to this end, and has no liveness phase. Without an end, it is the whole run.
+pub(crate) fn shortened(scenario: &Scenario, mut plan: FaultPlan, end: Option<Time>) -> (Scenario, FaultPlan) {
+    let Some(end) = end else { return (scenario.clone(), plan) };
+    // This workload states the pace of its operations, which otherwise follows from the length of the run.
+    let workload = with_explicit_plan(scenario, &plan).workload;
+    let mut scenario =
+        Scenario { workload, run_for: end.since(Time::ZERO), settle: Some(Span::ZERO), ..scenario.clone() };
+    for timeline in [&mut scenario.faults.timeline, &mut plan.timeline] {
+        timeline.retain(|entry| entry.at.is_none_or(|at| at < end));
+    }
+    for reseeds in [&mut scenario.faults.reseeds, &mut plan.reseeds] {
+        reseeds.retain(|reseed| reseed.at < end);
+    }
+    (scenario, plan)
+}
