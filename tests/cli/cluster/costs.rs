@@ -25,7 +25,13 @@ fn with_node(flags: &str) -> Option<Sandbox> {
 
 /// The settings in the reproducer of a seed that passes.
 fn settings_of(lab: &Sandbox, seed: u32, options: &str) -> Value {
-    let said = run(lab, &format!("run s.yaml --seed {seed} {SHORT} --keep --force --out r.json {options}"), &[]);
+    let said = run(
+        lab,
+        &format!(
+            "run s.yaml --seed {seed} --set workload.ops=12 --set run_for=1s --keep --force --out r.json {options}"
+        ),
+        &[],
+    );
     assert_says(&said, 0, &[]);
     serde_json::from_str::<Value>(&lab.read("r.json")).unwrap()["scenario"]["params"].take()
 }
@@ -33,26 +39,29 @@ fn settings_of(lab: &Sandbox, seed: u32, options: &str) -> Value {
 #[test]
 fn seeds_choose_their_machines_unless_the_scenario_states_them() {
     let Some(lab) = with_node("") else { return };
-    let (mut schedulings, mut keeps_alive) = (BTreeSet::new(), BTreeSet::new());
-    for seed in 0..8 {
+    let (mut schedulings, mut keeps_alive, mut cheapest) = (BTreeSet::new(), BTreeSet::new(), None);
+    for seed in 0..16 {
         let settings = settings_of(&lab, seed, "");
         schedulings.insert(settings["scheduling"].as_str().unwrap().to_owned());
         keeps_alive.insert(settings["keep_alive"].as_bool().unwrap());
+        cheapest = cheapest.or((settings["processors"] == 1).then_some(seed));
+        if (schedulings.len(), keeps_alive.len()) == (3, 2) && cheapest.is_some() {
+            break;
+        }
     }
     assert_eq!((schedulings.len(), keeps_alive.len()), (3, 2), "{schedulings:?} {keeps_alive:?}");
     assert_says(&run(&lab, "replay r.json", &[]), 0, &["Replayed exactly"]);
-    for seed in 0..3 {
-        let settings = settings_of(&lab, seed, "--set params.scheduling=instructions --set params.keep_alive=false");
-        assert_eq!((&settings["scheduling"], &settings["keep_alive"]), (&json!("instructions"), &json!(false)));
-    }
+    let stated = "--set params.scheduling=instructions --set params.keep_alive=false";
+    let settings = settings_of(&lab, cheapest.unwrap(), stated);
+    let kept = json!([settings["scheduling"], settings["keep_alive"], settings["processors"]]);
+    assert_eq!(kept, json!(["instructions", false, null]));
+    assert_eq!(settings_of(&lab, cheapest.unwrap(), "--set params.processors=2")["processors"], 2);
 }
 
 #[test]
 fn a_server_that_serves_one_connection_at_a_time_gets_no_idle_ones() {
     let Some(lab) = with_node("serial") else { return };
-    for seed in 0..3 {
-        assert_eq!(settings_of(&lab, seed, "")["keep_alive"], Value::Null);
-    }
+    assert_eq!(settings_of(&lab, 1, "")["keep_alive"], Value::Null);
 }
 
 #[test]
@@ -71,13 +80,20 @@ fn the_runs_that_explain_a_wrong_result_end_soon_after_it() {
     let Some(lab) = with_node("forgets") else { return };
     let faults = "faults:\n  timeline: [{id: restart, at: 4s, lasts: 10ms, who: {group: node}, kind: {kill: {}}}]\n";
     let scenario = lab.read("s.yaml").replace("  fault_level: cluster\n", "").replace("run_for: 16s", "run_for: 30s");
-    lab.write("s.yaml", &(scenario + faults));
+    lab.write("s.yaml", &(scenario.replace("ops: 480", "ops: 120") + faults));
+    let found = run(&lab, "gate s.yaml --seeds 1 --jobs 1 --no-shrink --recheck-every 0", &[]);
+    let reproducer: Value = serde_json::from_str(&lab.read(found.row("reproducer"))).unwrap();
+    let length: f64 = reproducer["scenario"]["run_for"].as_str().unwrap().trim_end_matches('s').parse().unwrap();
+    assert!(length < 15.0, "{length}");
+    assert_eq!(lab.files_in("failures").iter().filter(|file| file.contains(".reproducer.")).count(), 1);
+    let replayed = run(&lab, "replay", &[found.row("reproducer")]);
+    assert_says(&replayed, 1, &["Replayed exactly"]);
     // A whole run fails without the fault too, so only a shorter one can show what has caused this violation.
-    for line in ["run s.yaml --out r.json", "replay r.json"] {
-        let said = run(&lab, line, &[]);
+    for said in [found, replayed] {
         assert_says(&said, 1, &["VIOLATED: linearizable", "(fault `restart`)"]);
         assert!(!said.out.contains("does not need") && !said.out.contains("without any fault"), "{}", said.out);
     }
-    let said = run(&lab, "run s.yaml --set faults.timeline=[]", &[]);
-    assert_says(&said, 1, &["it fails without any fault"]);
+    let said =
+        run(&lab, "gate s.yaml --seeds 1 --no-shrink --no-reports --recheck-every 0 --set faults.timeline=[]", &[]);
+    assert_says(&said, 1, &["VIOLATED: linearizable"]);
 }

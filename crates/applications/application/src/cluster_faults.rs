@@ -113,7 +113,7 @@ pub fn narrow(scenario: &mut Scenario, seed: Seed) -> Result<bool, ScenarioError
     if level.is_none() {
         return Ok(false);
     }
-    crate::cluster_machines::choose(scenario, seed)?;
+    crate::cluster_machines::choose(scenario, seed, seed.0.is_multiple_of(MIXTURES))?;
     let application = Application::of(scenario)?;
     let servers = application.services.iter().filter(|it| it.role == Role::Server && is_exposed(it, "partition"));
     let servers: Vec<&Service> = servers.collect();

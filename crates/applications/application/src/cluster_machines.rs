@@ -1,8 +1,7 @@
 //! Chooses the settings of the level `cluster` that trade the cost of a run against what it can find.
 //!
 //! Single steps find races between threads, and new connections exercise the code that accepts them. But most bugs of a
-//! replicated store need neither, and more seeds find more of those. So only some seeds have them. None of these
-//! settings affects the boot, which all seeds share, and in which the rehearsal has found the leader.
+//! replicated store need neither, and more seeds find more of those. So only some seeds have them.
 
 use seedstorm_base::rng::{RandomSource, RngKey, Seed};
 use seedstorm_kernel::scenario::{Scenario, ScenarioError};
@@ -16,13 +15,19 @@ const SCHEDULINGS: [Scheduling; 4] =
 /// One in this many seeds opens a connection for each request.
 const RECONNECTS_EVERY: u64 = 4;
 
-/// Writes the choices of this seed into the scenario, unless it states these settings.
-pub(crate) fn choose(scenario: &mut Scenario, seed: Seed) -> Result<(), ScenarioError> {
+/// Writes the choices of this seed into the scenario, unless it states these settings. Only the number of
+/// processors changes the boot, and so perhaps the first leader. A seed that `needs_rehearsed_boot` keeps that number.
+pub(crate) fn choose(scenario: &mut Scenario, seed: Seed, needs_rehearsed_boot: bool) -> Result<(), ScenarioError> {
     // The choices are random, so that each mixture of faults meets all of them.
     let mut random = RngKey::new(seed).fold_in_str("cluster machines").stream();
     let scheduling = SCHEDULINGS[random.below(SCHEDULINGS.len() as u64) as usize];
     let keeps_alive = random.below(RECONNECTS_EVERY) != 0;
+    let keeps_processors = needs_rehearsed_boot || stored::states_processors(scenario);
     stored::edit(&mut scenario.params, |settings| {
+        if settings.scheduling.is_none() && scheduling == Scheduling::Coarse && !keeps_processors {
+            // Runtimes such as Go's then wake far fewer threads.
+            settings.processors = 1;
+        }
         settings.scheduling.get_or_insert(scheduling);
         if settings.rehearsal.as_ref().is_some_and(|rehearsal| rehearsal.supports_keep_alive) {
             settings.keep_alive.get_or_insert(keeps_alive);

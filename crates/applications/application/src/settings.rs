@@ -115,7 +115,8 @@ pub struct Settings {
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub status: BTreeMap<String, Status>,
     /// The number of processors that programs see, from 1 to 64. The simulation always runs one thread at a time, but
-    /// language runtimes start more threads when they see more processors.
+    /// language runtimes start more threads when they see more processors. Default: 2, but 1 in some seeds of the fault
+    /// level "cluster".
     #[cfg_attr(feature = "schema", schemars(range(min = 1, max = 64)))]
     pub processors: u32,
     /// The instruction set that programs see: "x86-64-v3" (the default), or "x86-64-v2" for hosts without AVX2.

@@ -159,6 +159,11 @@ pub fn states_job(scenario: &Scenario, group: &str) -> bool {
     states(scenario, group, "job")
 }
 
+/// Whether a scenario states how many processors all of its machines have.
+pub(crate) fn states_processors(scenario: &Scenario) -> bool {
+    scenario.params.contains_key("processors")
+}
+
 /// The path of the layer from which a group has its image.
 #[must_use]
 pub fn path_of_image(scenario: &Scenario, group: &str) -> String {

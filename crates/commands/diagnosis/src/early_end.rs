@@ -1,4 +1,4 @@
-//! Ends the variations of a store's failed run soon after its violation.
+//! Ends the runs that verify and explain the failure of a store soon after its violation.
 //!
 //! A history is checked only at the end of a run, so that a wrong result does not hide a later crash. But a run that
 //! only has to show whether the same failure occurs need not go that far.
@@ -6,7 +6,8 @@
 use seedstorm_application::spec::PROTOCOL;
 use seedstorm_application::stored;
 use seedstorm_base::time::{Span, Time};
-use seedstorm_kernel::scenario::{Scenario, with_explicit_plan};
+use seedstorm_kernel::scenario::{Reproducer, Scenario, with_explicit_plan};
+use seedstorm_kernel::sim::FailureKind;
 use seedstorm_model::fault::FaultPlan;
 
 /// For how long a variation goes on after the time of the violation, because its timing differs.
@@ -19,10 +20,18 @@ pub(crate) fn is_of_store(scenario: &Scenario) -> bool {
     scenario.protocol == PROTOCOL && stored::read(&scenario.params).is_ok_and(|it| it.store_requests().is_some())
 }
 
-/// When the variations of a run with a violation at this time end, if that is before the faults stop.
+/// When the variations of a run with a violation at this time end, unless the faults stop before that.
 pub(crate) fn end_of(scenario: &Scenario, plan: &FaultPlan, violated_at: Time) -> Option<Time> {
     let end = (violated_at + SLACK).max(plan.start() + SHORTEST);
-    (end < Time::ZERO + scenario.run_for && is_of_store(scenario)).then_some(end)
+    (end <= Time::ZERO + scenario.run_for && is_of_store(scenario)).then_some(end)
+}
+
+/// The start of the run of a reproducer, if that has a wrong result well before the faults stop.
+pub(crate) fn of_reproducer(Reproducer { scenario, plan, verdict, .. }: &Reproducer) -> Option<(Scenario, FaultPlan)> {
+    // A violation by certain nodes, such as a crash, has ended its run anyway.
+    let failure = verdict.as_ref().filter(|it| it.kind == FailureKind::Safety && it.evidence.nodes.is_empty())?;
+    let end = end_of(scenario, plan, failure.at).filter(|&end| end < Time::ZERO + scenario.run_for)?;
+    Some(shortened(scenario, plan.clone(), Some(end)))
 }
 
 /// A run that is the same up to this end, and has no liveness phase. Without an end, it is the whole run.

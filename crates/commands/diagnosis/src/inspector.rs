@@ -19,13 +19,17 @@ use seedstorm_model::fault::FaultPlan;
 use crate::captures::CaptureFiles;
 use crate::diagnosis::{AccountRecorder, Diagnosis, DiagnosisError, SharedRuns, diagnose, diagnose_recorded};
 use crate::page::AccountPage;
-use crate::{file_systems, story};
+use crate::{early_end, file_systems, story};
 
 pub(crate) struct Accounts;
 
 impl Inspector for Accounts {
     fn diagnoser(&self) -> Option<Box<dyn Diagnoser>> {
         Some(Box::new(SharedRuns::default()))
+    }
+
+    fn ending_early(&self, reproducer: &Reproducer) -> Option<(Scenario, FaultPlan)> {
+        early_end::of_reproducer(reproducer)
     }
 
     fn file_systems(

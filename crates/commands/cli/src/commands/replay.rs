@@ -113,7 +113,7 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         ..RunOptions::default()
     };
     let diagnoser = INSPECTOR.get().diagnoser().filter(|_| args.state.until.is_none());
-    let recorders = Recorders::attach(runner, &reproducer, diagnoser.as_deref(), &mut options);
+    let recorders = Recorders::attach(request, reproducer.verdict.as_ref(), diagnoser.as_deref(), &mut options);
     let run_result =
         args.output.record(traces, request.names(), || request.run_timed(options, console)).map_err(|mut error| {
             if !changes.likely.is_empty() && error.exit != Exit::Interrupted {
@@ -123,6 +123,9 @@ pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         })?;
     captures.map(|it| it.finish(&|note| console.print_note(note))).transpose()?;
     args.state.note_early_end(&run_result.outcome, console);
+    // Any other run is repeated, which shows whether it is deterministic.
+    let (digest, verdict) = (Some(run_result.outcome.digest), run_result.outcome.failure());
+    let recorders = recorders.filter(|_| reproducer.digest == digest && reproducer.verdict == verdict);
     compare(args, request, (&reproducer, &changes), (&run_result, recorders, notes), console)
 }
 

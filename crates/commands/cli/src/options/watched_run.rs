@@ -60,10 +60,10 @@ impl RunRequest<'_> {
         recorders: Option<Recorders<'_>>,
     ) -> Result<Recording, CliError> {
         let _spinner = Spinner::start("recording the run");
-        let (options, stop) = (|| DiagnosisRequest { is_quick: true, ..Default::default() }, interrupt::stop_flag());
-        match recorders.and_then(|it| it.finish(self, outcome, options(), stop)) {
-            Some(recording) => Ok(recording),
-            None => Recording::of(self, outcome, (None, options()), stop)?.ok_or_else(|| self.nondeterminism()),
+        let (options, stop) = (DiagnosisRequest { is_quick: true, ..Default::default() }, interrupt::stop_flag());
+        match recorders {
+            Some(recorders) => Ok(recorders.finish(self, outcome, options, stop)),
+            None => Recording::of(self, outcome, (None, options), stop)?.ok_or_else(|| self.nondeterminism()),
         }
     }
 }

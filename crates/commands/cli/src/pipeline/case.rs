@@ -129,11 +129,22 @@ impl<'a> Pipeline<'a> {
         })
     }
 
+    /// Gives a case another reproducer, which takes the place of its file.
+    pub(super) fn replace(&self, case: &mut Case, reproducer: Reproducer) -> Result<(), CliError> {
+        self.remove_written(|path| *path == case.kept.reproducer);
+        (case.kept, case.reproducer) = (self.write(&self.name_of(&reproducer), &reproducer)?, reproducer);
+        Ok(())
+    }
+
     /// Removes the reproducers that better examples have replaced. Which example of a finding comes first depends on
     /// the speed of the threads, and the files of a campaign must not.
     pub(super) fn remove_replaced(&self, used: &BTreeSet<&String>) {
+        self.remove_written(|path| !used.contains(path));
+    }
+
+    fn remove_written(&self, is_replaced: impl Fn(&String) -> bool) {
         let mut written = self.written.lock().unwrap_or_else(PoisonError::into_inner);
-        for path in written.extract_if(.., |path| !used.contains(&path.display().to_string())) {
+        for path in written.extract_if(.., |path| is_replaced(&path.display().to_string())) {
             // One that stays does no harm.
             let _ = std::fs::remove_file(path);
         }

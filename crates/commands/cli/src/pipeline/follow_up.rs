@@ -10,6 +10,7 @@ use seedstorm_campaign::campaign::Nondeterminism;
 use seedstorm_campaign::runner::RunOptions;
 use seedstorm_campaign::shrink::{self, ShrinkBudget};
 use seedstorm_kernel::panics::{CaughtPanic, catch_panic};
+use seedstorm_kernel::scenario::Reproducer;
 use seedstorm_kernel::sim::Outcome;
 use seedstorm_model::conflict::Conflict;
 
@@ -18,7 +19,7 @@ use super::case::{Case, Pipeline};
 use super::files::save_shrunk;
 use super::inspector::{Diagnoser, DiagnosisRequest, INSPECTOR, KnownCause};
 use super::recording::{Recorders, Recording};
-use super::reproducer_file::default_output;
+use super::reproducer_file::{create_reproducer, default_output};
 use super::run_page::Extras;
 use super::run_request::RunRequest;
 use super::saved_report::{SavedReport, store_answer};
@@ -33,6 +34,9 @@ use crate::terminal::test_process;
 
 /// Minimum number of runs that must fit into the budget of the search for a shrunk scenario.
 const MIN_RUNS_TO_SHRINK: u64 = 10;
+
+/// The outcome of a case's run, and what has recorded that run.
+type Verified<'d> = (Outcome, Option<Recorders<'d>>);
 
 /// What the report of a case draws on, besides its run.
 #[derive(Clone, Copy)]
@@ -56,13 +60,15 @@ impl Pipeline<'_> {
         let comparison = Comparison { diagnoser: diagnoser.as_deref(), known: None, marks_drawn_settings: true };
         let work = |(place, case): (usize, &mut Case)| {
             self.listener.on(Event::Began(Activity::Explaining { place, count }));
-            let mut options = RunOptions::default();
             let diagnoser = comparison.diagnoser.filter(|_| case.outcome.is_none() && self.needs_recording(case));
-            let recorders = Recorders::attach(self.job.runner, &case.reproducer, diagnoser, &mut options);
-            let Some(outcome) = self.verify_with(case, options)? else { return Ok(()) };
+            let verified = match self.end_early(case, diagnoser)? {
+                None => self.verify_recording(case, diagnoser)?,
+                shortened => shortened,
+            };
+            let Some((outcome, recorders)) = verified else { return Ok(()) };
             let options = DiagnosisRequest { is_single_run: !self.files.has_reports, ..DiagnosisRequest::default() };
             let recording =
-                recorders.and_then(|it| it.finish(&self.request(case), &outcome, options, self.budget.final_flag()));
+                recorders.map(|it| it.finish(&self.request(case), &outcome, options, self.budget.final_flag()));
             self.explain_with(case, (&outcome, recording), comparison)
         };
         let may_go_on = |_: &_| !self.budget.report_flag().load(Ordering::Relaxed);
@@ -74,6 +80,37 @@ impl Pipeline<'_> {
     /// Whether the explanation of a case has requests and logs.
     fn needs_recording(&self, case: &Case) -> bool {
         self.files.has_reports || case.reproducer.verdict.iter().any(|it| Conflict::of(&it.evidence).is_some())
+    }
+
+    /// Replaces the reproducer of a case with a run that ends soon after the violation, if that run has it too.
+    fn end_early<'d>(
+        &self,
+        case: &mut Case,
+        diagnoser: Option<&'d dyn Diagnoser>,
+    ) -> Result<Option<Verified<'d>>, CliError> {
+        let shorter = INSPECTOR.get().ending_early(&case.reproducer).filter(|_| case.outcome.is_none());
+        let (Some((scenario, plan)), Some(expected)) = (&shorter, &case.reproducer.verdict) else { return Ok(None) };
+        let (request, mut options) = (RunRequest { runner: self.job.runner, scenario, plan }, RunOptions::default());
+        let recorders = Recorders::attach(request, Some(expected), diagnoser, &mut options);
+        let outcome = request.run_until(options, self.budget.report_flag())?.outcome;
+        if !outcome.failure().is_some_and(|it| expected.is_same(&it) && expected.identity() == it.identity()) {
+            return Ok(None);
+        }
+        let reproducer = create_reproducer(request.runner, case.seed, scenario, plan, &outcome);
+        self.replace(case, Reproducer { seed: case.reproducer.seed, ..reproducer })?;
+        Ok(Some((outcome, recorders)))
+    }
+
+    /// As [`verify`](Self::verify), and this diagnoser records the run.
+    fn verify_recording<'d>(
+        &self,
+        case: &mut Case,
+        diagnoser: Option<&'d dyn Diagnoser>,
+    ) -> Result<Option<Verified<'d>>, CliError> {
+        let mut options = RunOptions::default();
+        let recorders =
+            Recorders::attach(self.request(case), case.reproducer.verdict.as_ref(), diagnoser, &mut options);
+        Ok(self.verify_with(case, options)?.map(|outcome| (outcome, recorders)))
     }
 
     /// Returns the outcome of a case's run, or `None` if it is not the one that was saved.

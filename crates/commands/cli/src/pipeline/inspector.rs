@@ -24,6 +24,11 @@ pub trait Inspector: Sync {
         None
     }
 
+    /// A run that ends soon after the violation of a reproducer, if the run of that goes on for longer.
+    fn ending_early(&self, _: &Reproducer) -> Option<(Scenario, FaultPlan)> {
+        None
+    }
+
     /// Says under which file systems a violation occurs, unless no file system can matter.
     fn file_systems(&self, _: &dyn Runner, _: &Reproducer, _time: Option<Duration>, _: &AtomicBool) -> Option<String> {
         None

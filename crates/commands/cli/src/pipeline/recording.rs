@@ -10,11 +10,9 @@ use crate::report::TextFormat;
 use crate::report::run::excerpt::{self, Excerpt, ExcerptRecorder};
 use crate::terminal::error::CliError;
 use seedstorm_base::ids::NodeNames;
-use seedstorm_base::rng::Digest;
 use seedstorm_campaign::campaign::answer::Answer;
 use seedstorm_campaign::chances::FailedRun;
-use seedstorm_campaign::runner::{RunOptions, Runner};
-use seedstorm_kernel::scenario::Reproducer;
+use seedstorm_campaign::runner::RunOptions;
 use seedstorm_kernel::sim::{Failure, FailureKind, Outcome, Tracer};
 use seedstorm_model::property::Violation;
 
@@ -27,9 +25,8 @@ pub(crate) struct Recording {
     pub(crate) answer: Option<Answer>,
 }
 
-/// Records the run of a reproducer while that run is verified, which saves a second one.
+/// Records a run whose failure is known while that run is verified, which saves a second one.
 pub(crate) struct Recorders<'d> {
-    expected: (Digest, Violation),
     excerpt: Rc<RefCell<ExcerptRecorder>>,
     account: Box<dyn Attached + 'd>,
 }
@@ -37,14 +34,14 @@ pub(crate) struct Recorders<'d> {
 impl<'d> Recorders<'d> {
     /// Adds them to the options of the run, unless it has no violation or no diagnosis, or is captured otherwise.
     pub(crate) fn attach(
-        runner: &dyn Runner,
-        Reproducer { scenario, plan, verdict, digest, .. }: &Reproducer,
+        RunRequest { runner, scenario, plan }: RunRequest<'_>,
+        expected: Option<&Failure>,
         diagnoser: Option<&'d dyn Diagnoser>,
         options: &mut RunOptions<'_>,
     ) -> Option<Self> {
         let is_possible = runner.capabilities().has_requests_and_logs && options.inspection.capture.is_none();
-        let (diagnoser, digest) = (diagnoser.filter(|_| is_possible)?, (*digest)?);
-        let Failure { property, at, evidence, .. } = verdict.clone().filter(|it| it.kind != FailureKind::Endless)?;
+        let diagnoser = diagnoser.filter(|_| is_possible)?;
+        let Failure { property, at, evidence, .. } = expected.filter(|it| it.kind != FailureKind::Endless)?.clone();
         let violation = Violation { property, at, evidence };
         let excerpt = Rc::new(RefCell::new(ExcerptRecorder::new(Some(&violation), runner.sometimes(), &plan.timeline)));
         let (traced, mut other) = (Rc::clone(&excerpt), options.tracer.take());
@@ -54,24 +51,21 @@ impl<'d> Recorders<'d> {
                 other(record);
             }
         }));
-        Some(Self { expected: (digest, violation), excerpt, account: diagnoser.attach(scenario, plan, options) })
+        Some(Self { excerpt, account: diagnoser.attach(scenario, plan, options) })
     }
 
-    /// The recording of the run that had this outcome. Returns `None` if that is not the run of the reproducer.
+    /// The recording of the run that had this outcome.
     pub(crate) fn finish(
         self,
         request: &RunRequest<'_>,
         outcome: &Outcome,
         options: DiagnosisRequest<'_>,
         stop: &AtomicBool,
-    ) -> Option<Recording> {
-        let ((digest, violation), RunRequest { runner, scenario, plan }) = (self.expected, *request);
-        if outcome.digest != digest || outcome.violation != Some(violation) {
-            return None;
-        }
+    ) -> Recording {
+        let RunRequest { runner, scenario, plan } = *request;
         let diagnosis = self.account.diagnose(FailedRun { runner, scenario, plan, outcome }, options, stop);
         let (excerpt, answer) = (self.excerpt.borrow().excerpt(), diagnosis.answer(outcome, &request.names()));
-        Some(Recording { excerpt, diagnosis: Some(diagnosis), answer })
+        Recording { excerpt, diagnosis: Some(diagnosis), answer }
     }
 }
 

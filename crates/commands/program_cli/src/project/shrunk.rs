@@ -34,6 +34,7 @@ pub(crate) const KEPT_SETTINGS: &[&str] = &[
     "kill_within",
     "last_test",
     "only_test",
+    "processors",
     "quiet_after",
     "run_tests",
     "scheduling",
