@@ -15,7 +15,10 @@ const SHRINK_ISOLATED: &str = "--from 6";
 
 fn with_lines(lines: [String; 3]) -> Option<Sandbox> {
     let lab = Sandbox::new();
-    lab.write("Procfile", &(0..).zip(lines).map(|(node, line)| format!("node{node}: ./raft {line}\n")).collect::<Vec<_>>().concat());
+    lab.write(
+        "Procfile",
+        &(0..).zip(lines).map(|(node, line)| format!("node{node}: ./raft {line}\n")).collect::<Vec<_>>().concat(),
+    );
     let paths = fs::read_dir(STORE).unwrap().map(|entry| entry.unwrap().path().display().to_string());
     let mut sources: Vec<String> = paths.filter(|path| path.rsplit('.').next() == Some("c")).collect();
     sources.sort();
@@ -36,6 +39,9 @@ fn the_second_seed_follows_the_leader_and_its_report_says_who_led() {
     let said = cluster(&lab, &format!("--seeds 1 --no-shrink {FOLLOW}"), &[]);
     assert_says(&said, 1, &["logged the words `became leader in`", "leaders node0 from", "cut-leader-"]);
     let reproducer = "failures/Procfile-program-linearizable-1.reproducer.json";
+    let plan = &lab.json(reproducer)["plan"]["timeline"];
+    let first = plan.as_array().unwrap().iter().find(|entry| entry["id"] == "cut-leader-1").unwrap();
+    assert!(first["who"].is_number() && first["kind"]["partition"]["links"]["cut"].is_array(), "{first}");
     assert_says(&run(&lab, "replay", &[reproducer]), 1, &["Replayed exactly"]);
 }
 
@@ -49,7 +55,8 @@ fn a_silent_leader_whose_followers_forward_is_found_by_its_traffic() {
 #[test]
 fn a_written_fault_can_aim_at_the_leader() {
     let Some(lab) = with_raft("") else { return };
-    let kill = |at| format!(r#"{{"id":"at-{at}","at":"{at}","lasts":"2s","who":{{"role":"leader"}},"kind":{{"kill":{{}}}}}}"#);
+    let kill =
+        |at| format!(r#"{{"id":"at-{at}","at":"{at}","lasts":"2s","who":{{"role":"leader"}},"kind":{{"kill":{{}}}}}}"#);
     let printed = cluster(&lab, "--print", &[]).out.replace("fault_level: cluster", "fault_level: none");
     lab.write("raft.yaml", &format!("{printed}faults: {{timeline: [{}, {}]}}\n", kill("1s"), kill("4s")));
     let trace = run(&lab, "run raft.yaml --trace --set run_for=6s", &[]).out;
@@ -87,7 +94,11 @@ fn commands_that_do_not_work_are_errors() {
     assert_says(&cluster(&lab, "", &MEMBERS[..2]), 2, &["--add"]);
     let with = |remove, add| cluster(&lab, "", &["--remove", remove, "--add", add]);
     assert_says(&with("./raft remove {leader}", "true"), 2, &["--remove", "must name the node"]);
-    assert_says(&with("echo no {port}; exit 4", "true"), 2, &["--remove", "exited with code 4", "last output: no 7002"]);
+    assert_says(
+        &with("echo no {port}; exit 4", "true"),
+        2,
+        &["--remove", "exited with code 4", "last output: no 7002"],
+    );
     assert_says(&with(MEMBERS[1], "false {port}"), 2, &["--add", "node2 was not added again: `false 7002`"]);
 }
 

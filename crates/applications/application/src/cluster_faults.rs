@@ -20,7 +20,7 @@ use serde_json::{Value, json};
 use crate::presets::{aim, is_exposed};
 use crate::settings::{Failover, FaultLevel, RequestKind};
 use crate::spec::{Application, COLD_START, Role, Service};
-use crate::stored;
+use crate::{cluster_machines, stored};
 pub use mixtures::Mixtures;
 use mixtures::{Mixture, RANDOM};
 
@@ -95,12 +95,14 @@ pub fn narrow(scenario: &mut Scenario, seed: Seed) -> Result<bool, ScenarioError
     if level.is_none() {
         return Ok(false);
     }
+    let mixtures = Mixtures::of(stored::read(&scenario.params)?.rehearsal.as_deref());
+    let mixture = mixtures.of_seed(seed);
+    cluster_machines::choose(scenario, seed, mixture == Mixture::Random(0))?;
     let application = Application::of(scenario)?;
     let servers = application.services.iter().filter(|it| it.role == Role::Server && is_exposed(it, "partition"));
     let servers: Vec<&Service> = servers.collect();
     let is_allowed = |kind| application.services.iter().any(|service| is_exposed(service, kind));
-    let mixtures = Mixtures::of(application.shared_settings().rehearsal.as_deref());
-    let mixture = mixtures.of_seed(seed);
+
     let aimed = |mixture: Mixture| {
         let Value::Object(mut kinds) = mixture.kinds() else { return None };
         if !is_allowed(COLD_START) {

@@ -34,7 +34,7 @@ pub use failover::Failover;
 pub use fault_period::{QuietAfter, Traffic};
 pub use health::{DockerHealthcheck, Healthcheck};
 pub use image::*;
-pub use kernel::{CpuLevel, FixedResult, MachineLimits, PROCESSORS};
+pub use kernel::{CpuLevel, FixedResult, MachineLimits, PROCESSORS, Scheduling};
 pub use large_suite::{Extent, LargeSuite, TestProfile};
 pub use measure::{Conditions, ErrorTime, Load, LoadKind, LoadRoute, Measurement};
 pub use membership::{Change, MembershipCommands, REJOIN, fill_addresses};
@@ -94,6 +94,10 @@ pub struct Settings {
     /// The TCP port of the servers that clients connect to, such as 6379. It is required for all clients except
     /// `{"program": …}`. Under `params_of`, each server can have a port of its own.
     pub port: u16,
+    /// Whether the client `requests` reuses its HTTP connections while faults are injected. Default: false, but with
+    /// the fault level "cluster", three of four seeds do so if the servers have supported it in the rehearsal.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub keep_alive: Option<bool>,
     /// Whether the `zookeeper` and `nats` clients perform a `get` as a plain read, which can expose stale reads. By
     /// default, they also write the value back, on the condition that its version has not changed.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -113,7 +117,8 @@ pub struct Settings {
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub status: BTreeMap<String, Status>,
     /// The number of processors that programs see, from 1 to 64. The simulation always runs one thread at a time, but
-    /// language runtimes start more threads when they see more processors.
+    /// language runtimes start more threads when they see more processors. Default: 2, but 1 in some seeds of the fault
+    /// level "cluster".
     #[cfg_attr(feature = "schema", schemars(range(min = 1, max = 64)))]
     pub processors: u32,
     /// The instruction set that programs see: "x86-64-v3" (the default), or "x86-64-v2" for hosts without AVX2.
@@ -157,6 +162,11 @@ pub struct Settings {
     /// 1s. A larger value speeds up runs of a program that polls with very short sleeps. Default: 50us.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub timer_slack: Option<Span>,
+    /// Where threads are preempted at random after the boot phase: "instructions" (the default), "system_calls", or
+    /// "coarse" for fewer context switches and timeouts on whole milliseconds. Later values give faster runs, and find
+    /// fewer races between threads. With the fault level "cluster", each seed chooses one by default.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub scheduling: Option<Scheduling>,
     /// Whether `--logs` also prints each system call, as `strace` does. This does not change the run.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub strace: bool,

@@ -139,6 +139,19 @@ impl FaultPlan {
         self
     }
 
+    /// This plan with the nodes and the links that its roles have stood for in the `executed` one. Its run is the same.
+    #[must_use]
+    pub fn with_roles_as_in(mut self, executed: &Self) -> Self {
+        for entry in self.timeline.iter_mut().filter(|entry| matches!(entry.who, Target::Role(_))) {
+            let Some(resolved) = executed.timeline.iter().find(|it| it.id == entry.id) else { continue };
+            entry.who = resolved.who.clone();
+            if let Some((links, resolved)) = entry.kind.links_mut().zip(resolved.kind.links()) {
+                links.clone_from(resolved);
+            }
+        }
+        self
+    }
+
     /// The key for the random draws of one entry. It depends only on the plan seed and the entry's name.
     #[must_use]
     pub fn entry_rng(&self, id: &str) -> RngKey {

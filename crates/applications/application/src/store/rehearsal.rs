@@ -30,6 +30,8 @@ pub struct Survey {
     pub loses_large_values: bool,
     /// The longest time that a successful request has taken.
     pub slowest: Span,
+    /// Whether each server has kept several HTTP connections open, and has gone on serving.
+    pub supports_keep_alive: bool,
 }
 
 /// What a run of the rehearsal does to a server.
@@ -153,6 +155,9 @@ pub struct Rehearsal {
     pub loses_large_values: bool,
     /// The longest time that a successful request has taken before any cut.
     pub slowest: Span,
+    /// Whether clients may reuse their HTTP connections, as a [`Survey`] has shown.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub supports_keep_alive: bool,
     /// The cut of each server. A single server has none.
     pub cuts: Vec<Cut>,
     /// How the leader is recognised, if there is one.
@@ -183,6 +188,7 @@ impl Rehearsal {
         self.answers.add(&survey.samples);
         self.readers.extend(survey.readers.iter().cloned());
         self.all_read &= survey.all_read;
+        self.supports_keep_alive |= survey.supports_keep_alive;
     }
 
     /// The time of the slowest failover, if there was one.

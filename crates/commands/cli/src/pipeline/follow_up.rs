@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use seedstorm_base::rng::Seed;
@@ -9,6 +10,7 @@ use seedstorm_campaign::campaign::Nondeterminism;
 use seedstorm_campaign::runner::RunOptions;
 use seedstorm_campaign::shrink::{self, ShrinkBudget};
 use seedstorm_kernel::panics::{CaughtPanic, catch_panic};
+use seedstorm_kernel::scenario::Reproducer;
 use seedstorm_kernel::sim::Outcome;
 use seedstorm_model::conflict::Conflict;
 
@@ -16,8 +18,8 @@ use super::budget::Share;
 use super::case::{Case, Pipeline};
 use super::files::save_shrunk;
 use super::inspector::{Diagnoser, DiagnosisRequest, INSPECTOR, KnownCause};
-use super::recording::Recording;
-use super::reproducer_file::default_output;
+use super::recording::{Recorders, Recording};
+use super::reproducer_file::{create_reproducer, default_output};
 use super::run_page::Extras;
 use super::run_request::RunRequest;
 use super::saved_report::{SavedReport, store_answer};
@@ -27,11 +29,14 @@ use crate::report::terminal::plural;
 use crate::terminal::error::CliError;
 use crate::terminal::events::{Activity, Event};
 use crate::terminal::exit::Exit;
-use crate::terminal::shell::command;
+use crate::terminal::shell::{command, quote};
 use crate::terminal::test_process;
 
 /// Minimum number of runs that must fit into the budget of the search for a shrunk scenario.
 const MIN_RUNS_TO_SHRINK: u64 = 10;
+
+/// The outcome of a case's run, and what has recorded that run.
+type Verified<'d> = (Outcome, Option<Recorders<'d>>);
 
 /// What the report of a case draws on, besides its run.
 #[derive(Clone, Copy)]
@@ -55,19 +60,72 @@ impl Pipeline<'_> {
         let comparison = Comparison { diagnoser: diagnoser.as_deref(), known: None, marks_drawn_settings: true };
         let work = |(place, case): (usize, &mut Case)| {
             self.listener.on(Event::Began(Activity::Explaining { place, count }));
-            self.verify(case)?.map_or(Ok(()), |outcome| self.explain(case, &outcome, comparison))
+            let diagnoser = comparison.diagnoser.filter(|_| case.outcome.is_none() && self.needs_recording(case));
+            let verified = match self.end_early(case, diagnoser)? {
+                None => self.verify_recording(case, diagnoser)?,
+                shortened => shortened,
+            };
+            let Some((outcome, recorders)) = verified else { return Ok(()) };
+            let options = DiagnosisRequest { is_single_run: !self.files.has_reports, ..DiagnosisRequest::default() };
+            let recording =
+                recorders.map(|it| it.finish(&self.request(case), &outcome, options, self.budget.final_flag()));
+            if let Some(plan) = INSPECTOR.get().resolved_plan(&case.reproducer, &outcome) {
+                self.replace(case, Reproducer { plan, ..case.reproducer.clone() })?;
+            }
+            self.explain_with(case, (&outcome, recording), comparison)
         };
+        let may_go_on = |_: &_| !self.budget.report_flag().load(Ordering::Relaxed);
         // An error in one case does not keep the others from their reports.
-        let results: Vec<_> = cases.iter_mut().enumerate().take_while(|_| !self.budget.is_over()).map(work).collect();
+        let results: Vec<_> = cases.iter_mut().enumerate().take_while(may_go_on).map(work).collect();
         results.into_iter().try_for_each(unless_cancelled)
+    }
+
+    /// Whether the explanation of a case has requests and logs.
+    fn needs_recording(&self, case: &Case) -> bool {
+        self.files.has_reports || case.reproducer.verdict.iter().any(|it| Conflict::of(&it.evidence).is_some())
+    }
+
+    /// Replaces the reproducer of a case with a run that ends soon after the violation, if that run has it too.
+    fn end_early<'d>(
+        &self,
+        case: &mut Case,
+        diagnoser: Option<&'d dyn Diagnoser>,
+    ) -> Result<Option<Verified<'d>>, CliError> {
+        let shorter = INSPECTOR.get().ending_early(&case.reproducer).filter(|_| case.outcome.is_none());
+        let (Some((scenario, plan)), Some(expected)) = (&shorter, &case.reproducer.verdict) else { return Ok(None) };
+        let (request, mut options) = (RunRequest { runner: self.job.runner, scenario, plan }, RunOptions::default());
+        let recorders = Recorders::attach(request, Some(expected), diagnoser, &mut options);
+        let outcome = request.run_until(options, self.budget.report_flag())?.outcome;
+        if !outcome.failure().is_some_and(|it| expected.is_same(&it) && expected.identity() == it.identity()) {
+            return Ok(None);
+        }
+        let reproducer = create_reproducer(request.runner, case.seed, scenario, plan, &outcome);
+        self.replace(case, Reproducer { seed: case.reproducer.seed, ..reproducer })?;
+        Ok(Some((outcome, recorders)))
+    }
+
+    /// As [`verify`](Self::verify), and this diagnoser records the run.
+    fn verify_recording<'d>(
+        &self,
+        case: &mut Case,
+        diagnoser: Option<&'d dyn Diagnoser>,
+    ) -> Result<Option<Verified<'d>>, CliError> {
+        let mut options = RunOptions::default();
+        let recorders =
+            Recorders::attach(self.request(case), case.reproducer.verdict.as_ref(), diagnoser, &mut options);
+        Ok(self.verify_with(case, options)?.map(|outcome| (outcome, recorders)))
     }
 
     /// Returns the outcome of a case's run, or `None` if it is not the one that was saved.
     pub fn verify(&self, case: &mut Case) -> Result<Option<Outcome>, CliError> {
+        self.verify_with(case, RunOptions::default())
+    }
+
+    fn verify_with(&self, case: &mut Case, options: RunOptions<'_>) -> Result<Option<Outcome>, CliError> {
         if let Some(outcome) = case.outcome.take() {
             return Ok(Some(outcome));
         }
-        let run = || self.request(case).run_until(RunOptions::default(), self.budget.final_flag());
+        let run = || self.request(case).run_until(options, self.budget.report_flag());
         let outcome = catch_panic(run).map_err(|panic| panicked_at_start(case.seed, &panic))??.outcome;
         if case.reproducer.digest == Some(outcome.digest) {
             return Ok(Some(outcome));
@@ -92,15 +150,27 @@ impl Pipeline<'_> {
     /// Writes the report of a case. Without reports, a state machine's run still gets its story, and a wrong result of
     /// a store its nodes and faults.
     pub fn explain(&self, case: &mut Case, outcome: &Outcome, comparison: Comparison<'_>) -> Result<(), CliError> {
+        self.explain_with(case, (outcome, None), comparison)
+    }
+
+    /// The same, for a run that may have been recorded already.
+    fn explain_with(
+        &self,
+        case: &mut Case,
+        (outcome, recording): (&Outcome, Option<Recording>),
+        comparison: Comparison<'_>,
+    ) -> Result<(), CliError> {
         let (request, stop) = (self.request(case), self.budget.final_flag());
         if !self.files.has_reports && !request.runner.capabilities().has_requests_and_logs {
             case.kept.explanation = request.explain(outcome, stop);
         } else if !self.files.has_reports && outcome.violation.iter().any(|it| Conflict::of(&it.evidence).is_some()) {
             let options = DiagnosisRequest { is_single_run: true, ..DiagnosisRequest::default() };
-            match Recording::of(&request, outcome, (comparison.diagnoser, options), stop)? {
+            let record = || Recording::of(&request, outcome, (comparison.diagnoser, options), stop);
+            match recording.map_or_else(record, |recording| Ok(Some(recording)))? {
                 Some(recording) => store_answer(recording.answer, &mut case.kept),
                 None => self.note_difference(case),
             }
+            return Ok(());
         }
         // The page of a run that exceeded its event budget is very large, and shows no more than the text report.
         if !self.files.has_reports || outcome.is_endless() {
@@ -114,7 +184,8 @@ impl Pipeline<'_> {
         let why = case.kept.why.as_deref().unwrap_or_default();
         let link = self.summary_link();
 
-        let extras = Extras { why, diagnoser, known, summary_link: link.as_deref(), ..Extras::default() };
+        let (recording, summary_link) = (recording.as_ref(), link.as_deref());
+        let extras = Extras { recording, why, diagnoser, known, summary_link, ..Extras::default() };
         match SavedReport::of((&run, outcome), (case.kept.reproducer.as_ref(), &case.kept.replay), extras, stop) {
             Err(error) if error.exit == Exit::Nondeterministic => self.note_difference(case),
             report => report?.add_to(&mut case.kept),
@@ -131,9 +202,14 @@ impl Pipeline<'_> {
     pub(super) fn shrink_all(&self, cases: &mut [Case]) -> Result<(), CliError> {
         let cases: Vec<&mut Case> = cases.iter_mut().filter(|case| case.differed.is_none()).collect();
         let count = cases.len();
-        for (place, case) in cases.into_iter().enumerate().take_while(|_| self.may_shrink()) {
-            self.listener.on(Event::Began(Activity::Shrinking { place, count }));
-            self.shrink(case, count - place)?;
+        for (place, case) in cases.into_iter().enumerate() {
+            if self.may_shrink() {
+                self.listener.on(Event::Began(Activity::Shrinking { place, count }));
+                self.shrink(case, count - place)?;
+            } else if self.files.shrinks() && !self.budget.is_interrupted() {
+                let shrink = command(&format!("shrink {}", quote(&case.kept.reproducer)));
+                case.kept.why = Some(format!("not shrunk: the time limit was reached; use {shrink}"));
+            }
         }
         Ok(())
     }

@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use std::sync::atomic::AtomicBool;
 
-use super::inspector::{Diagnoser, Diagnosis, DiagnosisRequest, INSPECTOR};
+use super::inspector::{Attached, Diagnoser, Diagnosis, DiagnosisRequest, INSPECTOR};
 use super::run_request::RunRequest;
 use crate::report::TextFormat;
 use crate::report::run::excerpt::{self, Excerpt, ExcerptRecorder};
@@ -13,7 +13,8 @@ use seedstorm_base::ids::NodeNames;
 use seedstorm_campaign::campaign::answer::Answer;
 use seedstorm_campaign::chances::FailedRun;
 use seedstorm_campaign::runner::RunOptions;
-use seedstorm_kernel::sim::{Outcome, Tracer};
+use seedstorm_kernel::sim::{Failure, FailureKind, Outcome, Tracer};
+use seedstorm_model::property::Violation;
 
 /// What further runs have shown.
 pub(crate) struct Recording {
@@ -22,6 +23,50 @@ pub(crate) struct Recording {
     pub(crate) diagnosis: Option<Box<dyn Diagnosis>>,
     /// That diagnosis in words, if the run has failed.
     pub(crate) answer: Option<Answer>,
+}
+
+/// Records a run whose failure is known while that run is verified, which saves a second one.
+pub(crate) struct Recorders<'d> {
+    excerpt: Rc<RefCell<ExcerptRecorder>>,
+    account: Box<dyn Attached + 'd>,
+}
+
+impl<'d> Recorders<'d> {
+    /// Adds them to the options of the run, unless it has no violation or no diagnosis, or is captured otherwise.
+    pub(crate) fn attach(
+        RunRequest { runner, scenario, plan }: RunRequest<'_>,
+        expected: Option<&Failure>,
+        diagnoser: Option<&'d dyn Diagnoser>,
+        options: &mut RunOptions<'_>,
+    ) -> Option<Self> {
+        let is_possible = runner.capabilities().has_requests_and_logs && options.inspection.capture.is_none();
+        let diagnoser = diagnoser.filter(|_| is_possible)?;
+        let Failure { property, at, evidence, .. } = expected.filter(|it| it.kind != FailureKind::Endless)?.clone();
+        let violation = Violation { property, at, evidence };
+        let excerpt = Rc::new(RefCell::new(ExcerptRecorder::new(Some(&violation), runner.sometimes(), &plan.timeline)));
+        let (traced, mut other) = (Rc::clone(&excerpt), options.tracer.take());
+        options.tracer = Some(Box::new(move |record| {
+            traced.borrow_mut().observe(record);
+            if let Some(other) = &mut other {
+                other(record);
+            }
+        }));
+        Some(Self { excerpt, account: diagnoser.attach(scenario, plan, options) })
+    }
+
+    /// The recording of the run that had this outcome.
+    pub(crate) fn finish(
+        self,
+        request: &RunRequest<'_>,
+        outcome: &Outcome,
+        options: DiagnosisRequest<'_>,
+        stop: &AtomicBool,
+    ) -> Recording {
+        let RunRequest { runner, scenario, plan } = *request;
+        let diagnosis = self.account.diagnose(FailedRun { runner, scenario, plan, outcome }, options, stop);
+        let (excerpt, answer) = (self.excerpt.borrow().excerpt(), diagnosis.answer(outcome, &request.names()));
+        Recording { excerpt, diagnosis: Some(diagnosis), answer }
+    }
 }
 
 impl Recording {
