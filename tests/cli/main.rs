@@ -9,6 +9,7 @@ mod call_faults;
 mod clients;
 mod cluster;
 mod compose;
+mod crash_places;
 #[path = "../examples/mod.rs"]
 mod examples;
 mod explanations;

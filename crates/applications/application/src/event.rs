@@ -4,7 +4,7 @@ use std::fmt;
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Span;
-use seedstorm_model::failure::{Exit, LoopingProgram, TestCase};
+use seedstorm_model::failure::{Crash, Exit, LoopingProgram, TestCase};
 use seedstorm_model::orchestrator::{AssertionKind, Awaited};
 use seedstorm_proxy::Opening;
 use seedstorm_suite::{Reason, Report, TestProgress};
@@ -125,6 +125,8 @@ pub struct ProgramEnd {
     pub program: String,
     /// How it has ended.
     pub exit: Exit,
+    /// The crash that has ended it, if its place is known. Digests must not cover it, so its text leaves it out.
+    pub crash: Option<Crash>,
     /// The last lines that it has printed.
     pub last_output: String,
     /// The line with which it has said why it ends, or an empty string.
@@ -158,6 +160,8 @@ pub struct CommandEnd {
     pub id: CommandId,
     /// How it has ended, or `None` if it was killed by an order or together with the program of its service.
     pub exit: Option<Exit>,
+    /// The crash that has ended it, if its place is known.
+    pub crash: Option<Box<Crash>>,
     /// The lines of its output that say why it has failed.
     pub last_output: String,
     /// The assertion or error that has made a test fail, if its output shows one.

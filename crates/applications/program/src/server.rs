@@ -32,6 +32,7 @@ pub(crate) use self::boot::BootParams;
 pub(crate) use self::turn::{TurnContext, TurnEffects};
 use crate::context::RunContext;
 use crate::context::restarts::{Schedule, Start};
+use crate::facts::crashes;
 use crate::facts::exit::ProgramExit;
 use crate::facts::fact::{Fact, NodeFact, RESTARTED};
 use crate::facts::log::{MOST_FACTS, last_words, reason};
@@ -373,7 +374,8 @@ impl Server {
         let (exit, world) = (self.state.ended?, &self.machine.world);
         let program = self.state.program.command.program.clone();
         let (message, has_served) = (world.log.exit_message(), world.sockets.has_served());
-        let end = ProgramEnd { program, exit, last_output: last_words(&self.printed()), message, has_served };
+        let crash = crashes::of_go(&world.log.last_burst()).or_else(|| self.machine.crash().cloned());
+        let end = ProgramEnd { program, exit, crash, last_output: last_words(&self.printed()), message, has_served };
         Some(ProgramExit { host: world.name.clone(), end })
     }
 

@@ -1,6 +1,7 @@
 //! Reads the symbols, the source lines and the unwind tables of an ELF file. The file may be damaged in any way.
 
-use addr2line::gimli::{self, EndianSlice, LittleEndian};
+use addr2line::gimli::{self, BaseAddresses, EhFrame, EhFrameHdr, EndianSlice, LittleEndian};
+use addr2line::gimli::{UnwindContext, UnwindSection, UnwindTableRow};
 use object::read::elf::ElfFile64;
 use object::{Object, ObjectSection, ObjectSegment, ObjectSymbol, SymbolKind};
 
@@ -30,7 +31,7 @@ impl<'a> Module<'a> {
     }
 
     /// The address and the content of a section.
-    pub(crate) fn section(&self, name: &str) -> Option<(u64, &'a [u8])> {
+    fn section(&self, name: &str) -> Option<(u64, &'a [u8])> {
         section_of(&self.elf, name)
     }
 
@@ -40,6 +41,58 @@ impl<'a> Module<'a> {
             let (start, length) = segment.file_range();
             offset.checked_sub(start).filter(|&inside| inside < length)?.checked_add(segment.address())
         })
+    }
+
+    /// How to find the caller of the instruction at an address, if the file says so.
+    pub(crate) fn unwind_row<'c>(
+        &self,
+        address: u64,
+        context: &'c mut UnwindContext<usize>,
+    ) -> Option<&'c UnwindTableRow<usize>> {
+        let (start, data) = self.section(".eh_frame")?;
+        let (table, bases) = (EhFrame::new(data, LittleEndian), BaseAddresses::default().set_eh_frame(start));
+        let indexed = self.section(".eh_frame_hdr").and_then(|(start, data)| {
+            let bases = bases.clone().set_eh_frame_hdr(start);
+            let index = EhFrameHdr::new(data, LittleEndian).parse(&bases, 8).ok()?;
+            Some(index.table()?.fde_for_address(&table, &bases, address, EhFrame::cie_from_offset))
+        });
+        let entry = indexed.unwrap_or_else(|| table.fde_for_address(&bases, address, EhFrame::cie_from_offset)).ok()?;
+        entry.unwind_info_for_address(&table, &bases, context, address).ok()
+    }
+
+    /// Whether it is a program that has its C library in it.
+    fn is_static(&self) -> bool {
+        let imports_nothing =
+            self.elf.dynamic_symbols().all(|it| !it.is_undefined() || it.is_weak() || it.name() == Ok(""));
+        self.elf.entry() != 0 && self.section(".interp").is_none() && imports_nothing
+    }
+
+    /// Where the code of a static glibc begins. The linker puts it after that of the program, and the function that the
+    /// entry point calls is among the first.
+    fn start_of_glibc(&self) -> Option<u64> {
+        const CALL: u8 = 0xe8;
+        const HLT: u8 = 0xf4;
+        let (entry, (start, text)) = (self.elf.entry(), self.section(".text")?);
+        let code = text.get(usize::try_from(entry.checked_sub(start)?).ok()?..)?;
+        (entry..entry.saturating_add(64)).zip(code.windows(6)).find_map(|(at, code)| match *code {
+            [CALL, a, b, c, d, HLT] => {
+                Some(at.wrapping_add(5).wrapping_add_signed(i32::from_le_bytes([a, b, c, d]).into()))
+            }
+            _ => None,
+        })
+    }
+
+    /// Whether an address is in a C library that is linked into this program. That works without symbols: glibc is
+    /// recognized by its position, and musl by its lack of unwind tables. Go has none either.
+    pub(crate) fn is_in_static_libc(&self, address: u64) -> bool {
+        let lacks_table = || self.unwind_row(address, &mut UnwindContext::new()).is_none();
+        let is_go = || [".gopclntab", ".go.buildinfo"].iter().any(|name| self.section(name).is_some());
+        self.is_static() && self.start_of_glibc().map_or_else(|| !is_go() && lacks_table(), |start| address >= start)
+    }
+
+    /// Whether an address is in the rarely used code of a program with a static glibc, where the two are mixed.
+    pub(crate) fn may_be_cold_libc(&self, address: u64) -> bool {
+        address < self.elf.entry() && self.is_static() && self.start_of_glibc().is_some()
     }
 
     fn symbol_at(&self, address: u64) -> Option<String> {

@@ -68,6 +68,25 @@ pub struct InferiorThread {
     pub(crate) in_call: Option<user_regs_struct>,
 }
 
+/// A signal by which programs crash, as one thread has got it. The program may have handled it.
+#[derive(Clone, Copy, Debug)]
+pub struct CrashSignal {
+    /// The id of the thread.
+    pub thread: u32,
+    /// The number of the signal.
+    pub signal: i32,
+    /// Whether an instruction has caused it. Otherwise the thread has sent it to itself.
+    pub is_fault: bool,
+    /// The address of a bad memory access.
+    pub address: Option<u64>,
+    /// The instruction pointer that it has interrupted.
+    pub rip: u64,
+    /// The stack pointer at that instruction.
+    pub rsp: u64,
+    /// The virtual time, in nanoseconds.
+    pub at: u64,
+}
+
 impl InferiorThread {
     /// Its registers for floating point and vectors, as `xsave` lays them out.
     #[must_use]

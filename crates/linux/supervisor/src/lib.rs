@@ -72,7 +72,7 @@ pub use debug::{Debugger, Resume, StopReason};
 pub use exit::{Exit, signal_number};
 pub use guest::{Mapping, Watchpoint};
 pub use host::host_kernel;
-pub use inferior::{Inferior, InferiorThread};
+pub use inferior::{CrashSignal, Inferior, InferiorThread};
 pub use machine::{Clocks, EndlessLoop, Helper, JitterReport, Machine, Session, Snapshot, UserCommand, Work};
 pub use root::{
     HostInputs, OrderedFile, RecordedOrder, UsedFile, file_version, impose_modes, impose_time_order, is_in_system,

@@ -8,6 +8,7 @@
 
 mod buffered;
 mod busy;
+mod crashes;
 mod debugging;
 mod exec;
 mod jitter;
@@ -210,10 +211,15 @@ impl<W: World> Machine<W> {
     /// How the first program has ended, if it has. One that has forked into the background ends with its last process.
     #[must_use]
     pub fn ended(&self) -> Option<Exit> {
+        self.processes[self.ended_process()?].how_ended()
+    }
+
+    /// The process whose end has been that of the first program.
+    fn ended_process(&self) -> Option<usize> {
         if !self.may_be_in_background() {
-            return self.processes.first()?.how_ended();
+            return self.processes.first()?.ended.map(|_| 0);
         }
-        self.background_processes().next().is_none().then(|| self.processes[self.processes.last_ended].how_ended())?
+        self.background_processes().next().is_none().then_some(self.processes.last_ended)
     }
 
     /// Lets all threads run until they wait. Returns when the machine has to run again, unless something reaches it

@@ -7,6 +7,7 @@
 //! show. `write` has the sentences of that evidence, which can be reworded freely. `read` gets the cause back, and
 //! alone knows the sentences of versions 0.3 and 0.4, which stored no cause.
 
+mod crash;
 mod endless_loop;
 mod exit;
 mod exit_message;
@@ -19,6 +20,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+pub use crash::{CRASHED_IN, Crash, CrashFrame};
 pub use endless_loop::{LoopSymptom, LoopingProgram, PROGRESS};
 pub use exit::{Exit, signal_number};
 pub use read::{BACKGROUND, DescribedFailure, LAST_ERROR, has_wording_of_0_3, in_current_words};
@@ -46,6 +48,9 @@ pub enum FailureCause {
         /// The words of its message, without numbers and other values. Versions up to 0.6 stored none.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         message: Option<String>,
+        /// The crash that has ended it, if its place is known. Versions up to 0.7 stored none.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        crash: Option<Crash>,
     },
     /// A test command has failed.
     Test {
@@ -53,6 +58,9 @@ pub enum FailureCause {
         status: Option<Exit>,
         /// What has failed, if its output says so.
         case: Option<TestCase>,
+        /// The crash that has ended it, as in [`Exit`](Self::Exit).
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        crash: Option<Crash>,
     },
     /// An assertion that a program reports through an SDK has failed.
     Assertion,
@@ -65,6 +73,9 @@ pub enum FailureCause {
         /// The words of the message of its last exit, as in [`Exit`](Self::Exit).
         #[serde(default, skip_serializing_if = "Option::is_none")]
         message: Option<String>,
+        /// The crash that has caused that exit.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        crash: Option<Crash>,
     },
     /// A protocol or a tokio service has panicked.
     Panic(TestCase),

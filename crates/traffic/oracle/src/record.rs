@@ -145,6 +145,8 @@ pub struct ServiceEnd {
     pub node: NodeId,
     /// How it has ended, such as `exited with code 1`.
     pub how: String,
+    /// The place of its crash, if that is known.
+    pub crashed_in: Option<String>,
     /// The last lines of its log.
     pub last_output: String,
     /// Whether it has a restart policy and no open port, so that no client notices its exit.

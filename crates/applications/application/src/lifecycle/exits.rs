@@ -20,6 +20,7 @@ pub(super) fn evidence(application: &Application, service: &Service, end: &Progr
         service: service.name_in_failures(),
         host: &host,
         exit: end.exit,
+        crash: end.crash.as_ref(),
         program: &end.program,
         last_output: &end.last_output,
         message: &end.message,

@@ -202,7 +202,8 @@ impl Progress {
         let last_exit = end.map(ProgramEnd::to_string).unwrap_or_default();
         let detail = if symptom == Symptom::Unhealthy { &self.last_probe } else { &last_exit };
         let (node, host, message) = (service.node, &service.name, end.map_or("", |end| &end.message));
-        let failure = NotRecovered { node, service: &service.group, host, symptom, within, detail, message };
+        let crash = end.and_then(|end| end.crash.as_ref());
+        let failure = NotRecovered { node, service: &service.group, host, symptom, within, detail, message, crash };
         let evidence = exits::with_start_up_mark(failure.evidence(), application, end, agenda);
         agenda.give_up(RECOVERY, evidence, &service.path(setting), remedy);
     }
@@ -497,7 +498,8 @@ impl Services {
             return agenda.violate(CLEAN_BOOT, exits::evidence(&self.application, service, end));
         }
         let new = || ServiceRestarts { service: service.group.clone(), exits: 0, reasons: Vec::new() };
-        let reason = ExitReason { status: end.exit, message: end.message.clone(), at: agenda.now, exits: 1 };
+        let (crash, message) = (end.crash.clone(), end.message.clone());
+        let reason = ExitReason { status: end.exit, crash, message, at: agenda.now, exits: 1 };
         self.restarts.entry(service.group.clone()).or_insert_with(new).add(reason);
     }
 }

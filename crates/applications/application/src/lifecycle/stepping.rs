@@ -197,7 +197,8 @@ impl Lifecycle {
             };
             let is_restarted_worker = has_policy && !self.services.ports.listeners().contains(&node);
             let (how, last_output) = (end.exit.to_string(), end.last_output.clone());
-            stepped.stepper.on_exit(ServiceEnd { node, how, last_output, is_restarted_worker });
+            let crashed_in = end.crash.as_ref().map(ToString::to_string);
+            stepped.stepper.on_exit(ServiceEnd { node, how, crashed_in, last_output, is_restarted_worker });
         }
     }
 }

@@ -382,7 +382,8 @@ impl TestRuns {
             agenda.report.exited.insert(test.node);
         }
         let evidence = |how: TestEnd| {
-            FailedTest { node: test.node, end: how, last_output: &end.last_output, case: end.case.as_ref() }.evidence()
+            let (case, crash) = (end.case.as_ref(), end.crash.as_deref());
+            FailedTest { node: test.node, end: how, last_output: &end.last_output, case, crash }.evidence()
         };
         if end.exit.is_none() && killed != Some(Killed::ForTimeout) {
             self.was_interrupted = true;

@@ -88,7 +88,8 @@ impl Run {
 
     fn exit(&mut self, name: &str, code: i32) {
         let (last_output, message, has_served) = Default::default();
-        let end = ProgramEnd { program: name.to_owned(), exit: Exit::Code(code), last_output, message, has_served };
+        let (program, exit) = (name.to_owned(), Exit::Code(code));
+        let end = ProgramEnd { program, exit, crash: None, last_output, message, has_served };
         self.lifecycle.on_event(self.now, self.node(name), &Event::Exited(end));
     }
 
@@ -171,7 +172,12 @@ fn a_service_that_stays_unhealthy_is_a_mistake_only_in_a_trial() {
     assert_eq!(check.until(10_000), ["0 start db", "250 probe db", "1250 kill db"]);
     assert_eq!(
         check.cause(),
-        FailureCause::NotRecovered { service: "db".to_owned(), symptom: Symptom::Unhealthy, message: None }
+        FailureCause::NotRecovered {
+            service: "db".to_owned(),
+            symptom: Symptom::Unhealthy,
+            message: None,
+            crash: None
+        }
     );
     let mistake = Run::new(Purpose::Trial, groups).try_until(10_000).unwrap_err();
     assert_eq!(mistake.path, "params_of.db.healthcheck");
@@ -185,7 +191,7 @@ fn the_time_limit_of_a_test_counts_from_the_end_of_the_faults() {
     assert_eq!(run.until(70_000), ["62000 kill test"]);
     run.end_command("test", None);
     run.until(70_000);
-    assert_eq!(run.cause(), FailureCause::Test { status: None, case: None });
+    assert_eq!(run.cause(), FailureCause::Test { status: None, case: None, crash: None });
 }
 
 #[test]

@@ -153,6 +153,11 @@ impl Log {
         self.own.exit_message(&self.secrets)
     }
 
+    /// What the program has printed since its last silence.
+    pub(crate) fn last_burst(&self) -> String {
+        self.own.last_burst(&self.secrets)
+    }
+
     /// Its end, as text.
     pub(crate) fn end(&self) -> String {
         let (first, second) = self.end.as_slices();

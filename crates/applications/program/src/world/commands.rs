@@ -152,7 +152,9 @@ impl Running {
         std::mem::take(&mut *self.reader).finish(now, invocation, &|text| world.log.secrets.mask(text))
     }
 
-    fn report_end(&mut self, exit: Option<Exit>, world: &mut NodeWorld) {
+    fn report_end(&mut self, exit: Option<Exit>, machine: &mut Machine<NodeWorld>) {
+        let crash = exit.and(machine.crash_of(self.helper)).cloned().map(Box::new);
+        let world = &mut machine.world;
         if self.task == Task::Suite(0) {
             world.runners.state = RunnerState::Running;
         }
@@ -167,7 +169,7 @@ impl Running {
         // The output of a health check is not in the log.
         let lines = end.split(|&byte| byte == b'\n').filter(|_| self.task == Task::Healthcheck);
         lines.filter_map(in_output).for_each(|report| world.log.report(report, Time(world.sockets.now)));
-        let mut report = CommandEnd { id: self.id, exit, tests, ..CommandEnd::default() };
+        let mut report = CommandEnd { id: self.id, exit, crash, tests, ..CommandEnd::default() };
         if exit != Some(Exit::Code(0)) {
             report.last_output = why_failed(&world.log.secrets.mask(&String::from_utf8_lossy(&without_colours(end))));
             let masked = world.log.secrets.mask(&String::from_utf8_lossy(&self.output));
@@ -233,8 +235,7 @@ impl Commands {
 
     /// Reports those that have ended in this turn.
     pub(crate) fn poll(&mut self, machine: &mut Machine<NodeWorld>) {
-        self.0
-            .retain_mut(|it| it.poll(machine).inspect(|&exit| it.report_end(Some(exit), &mut machine.world)).is_none());
+        self.0.retain_mut(|it| it.poll(machine).inspect(|&exit| it.report_end(Some(exit), machine)).is_none());
         // Processes may outlive their command.
         machine.world.runners.reports.clear();
     }
@@ -243,7 +244,7 @@ impl Commands {
     pub(crate) fn kill(&mut self, id: Option<u32>, machine: &mut Machine<NodeWorld>) {
         for mut it in self.0.extract_if(.., |it| id.is_none_or(|id| id == it.id)) {
             machine.stop_helper(it.helper);
-            it.report_end(None, &mut machine.world);
+            it.report_end(None, machine);
         }
     }
 }

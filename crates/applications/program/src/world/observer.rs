@@ -3,11 +3,12 @@
 use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::Time;
 use seedstorm_kernel::{activity, logs};
+use seedstorm_model::failure::Crash;
 use seedstorm_model::process::anchor::Mark;
 use seedstorm_model::process::capture::NodeEvent;
 use seedstorm_model::process::site::Site;
 use seedstorm_suite::hooks::{HookReport, is_surefire_ready};
-use seedstorm_supervisor::{Inferior, Observer};
+use seedstorm_supervisor::{CrashSignal, Inferior, Observer};
 
 use super::NodeWorld;
 use super::recording::{Step, USES_DATA};
@@ -114,6 +115,10 @@ impl Observer for NodeWorld {
 
     fn capture_crash(&mut self, process: &Inferior, thread: u32, signal: (i32, Option<u64>)) {
         boot_events::report(|| NodeEvent::FatalSignal(crashes::describe(process, thread, signal)));
+    }
+
+    fn locate_crash(&self, process: &Inferior, signals: &[CrashSignal]) -> Option<(CrashSignal, Crash)> {
+        seedstorm_debugger::locate_crash(process, signals)
     }
 
     fn count_work(&self, program: &str, call: Option<&'static str>, amount: u64) {

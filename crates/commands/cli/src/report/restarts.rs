@@ -13,8 +13,9 @@ pub(super) fn summary(service: &str, exits: u64, runs: &str) -> String {
 }
 
 /// One reason with its message. `run` names the run of the first exit, like `runs` in [`summary`].
-pub(super) fn reason(ExitReason { status, message, at, exits }: &ExitReason, run: &str) -> String {
+pub(super) fn reason(ExitReason { status, crash, message, at, exits }: &ExitReason, run: &str) -> String {
     let message = if message.is_empty() { "no message" } else { message };
+    let status = status.with_crash(crash.as_ref());
     format!("{status}, {}, first at {at}{run}: {message}", plural(*exits, "time"))
 }
 

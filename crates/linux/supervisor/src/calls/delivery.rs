@@ -39,7 +39,10 @@ impl<W: World> Machine<W> {
             self.processes[process].pending.discard(|other| has_signal(cancelled, other.number));
         }
         match number {
-            libc::SIGKILL => return self.kill_process(process, number),
+            libc::SIGKILL => {
+                self.locate_crash(process, None);
+                return self.kill_process(process, number);
+            }
             libc::SIGSTOP => return self.stop_process(process, number),
             libc::SIGCONT => self.continue_process(process),
             _ => {}

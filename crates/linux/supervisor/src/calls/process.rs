@@ -161,6 +161,7 @@ impl<W: World> Machine<W> {
 
     pub(super) fn exit_group(&mut self, thread: usize, code: i32) -> CallResult {
         self.tell_debugger(self.threads[thread].process, Some(thread), StopReason::Exiting(code & 0xff));
+        self.locate_crash(self.threads[thread].process, Some(thread));
         self.capture_child_exit(self.threads[thread].process, (code & 0xff) << 8);
         self.abandon_mutexes(self.threads[thread].process);
         guest::go(self.threads[thread].real, 0);
@@ -241,6 +242,7 @@ impl<W: World> Machine<W> {
         if self.processes[process].origin == 0 {
             self.processes.last_ended = process;
         }
+        self.pass_on_crash(process, Exit::of_status(status));
         self.tell_debugger(process, None, StopReason::Ended(Exit::of_status(status)));
         self.processes[process].timers.clear();
         self.processes[process].pending = Pending::default();

@@ -3,8 +3,8 @@
 use std::cell::OnceCell;
 use std::rc::Rc;
 
+use super::crashes::bad_address;
 use super::{Machine, Next, State};
-use crate::abi::{u32_at, u64_at};
 use crate::debug::{Attachment, Debugger, Executor, StopReason};
 use crate::exit::Exit;
 use crate::guest::{self, SignalInfo};
@@ -104,22 +104,13 @@ impl<W: World> Machine<W> {
 
     /// A thread is about to get a signal.
     pub(super) fn show_signal(&mut self, thread: usize, signal: i32, info: &SignalInfo) {
-        /// The offsets of `si_code` and `si_addr`.
-        const CODE: usize = 8;
-        const ADDRESS: usize = 16;
         let (process, real) = (self.threads[thread].process, self.threads[thread].real);
         if self.attached_to(process, Some(thread)).is_some_and(|attachment| attachment.may_stop(real)) {
             self.tell_debugger(process, Some(thread), StopReason::Signal(signal));
         }
         if self.world.is_captured() && Exit::Signal(signal).is_crash(false) && guest::has_default_action(real, signal) {
-            let is_fault = [libc::SIGSEGV, libc::SIGBUS].contains(&signal)
-                && (1..libc::SI_KERNEL).contains(&u32_at(info, CODE).cast_signed());
             let inferior = self.inferior(process, Some(thread));
-            self.world.capture_crash(
-                &inferior,
-                self.threads[thread].id,
-                (signal, is_fault.then(|| u64_at(info, ADDRESS))),
-            );
+            self.world.capture_crash(&inferior, self.threads[thread].id, (signal, bad_address(signal, info)));
         }
     }
 }

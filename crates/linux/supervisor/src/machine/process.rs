@@ -8,6 +8,7 @@ use std::rc::Rc;
 use libc::pid_t;
 use seedstorm_machine::files::{FileId, UMASK};
 
+use super::crashes::Crashes;
 use super::pending::{FAULT_SIGNALS, Pending, STOP_SIGNALS, has_signal};
 use crate::abi::{Errno, Fd, Ptr};
 
@@ -165,6 +166,7 @@ pub(crate) struct Process {
     /// The status with which it ended.
     pub(crate) ended: Option<i32>,
     pub(crate) is_reaped: bool,
+    pub(crate) crashes: Crashes,
 }
 
 impl Process {
@@ -205,6 +207,7 @@ impl Process {
             pending: Pending::default(),
             is_stopped: false,
             job_status: None,
+            crashes: Crashes::default(),
             abandoned: Vec::new(),
             processor_time: 0,
             children_time: 0,

@@ -17,7 +17,7 @@ use crate::world::World;
 /// A program that runs beside the first one. [`Machine::poll_helper`] returns its standard output.
 #[derive(Clone, Copy, Debug)]
 pub struct Helper {
-    process: usize,
+    pub(super) process: usize,
     /// The end of a pipe from which its output is read.
     output: usize,
 }

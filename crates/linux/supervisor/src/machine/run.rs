@@ -58,6 +58,7 @@ impl<W: World> Machine<W> {
                     self.buffering.patches.settle(real);
                     if let Some(info) = self.receive_signal(index, number) {
                         self.show_signal(index, number, &info);
+                        self.note_signal(index, number, &info);
                         signal = number;
                     }
                 }

@@ -14,6 +14,7 @@ use super::traced::Traced;
 use crate::abi::Ptr;
 use crate::credentials::Credentials;
 use crate::guest;
+use crate::inferior::CrashSignal;
 use crate::object::QueuePlace;
 use crate::table::{self, Type};
 
@@ -133,6 +134,8 @@ pub(crate) struct Thread {
     pub(crate) awaits: Option<u64>,
     /// A signal is about to interrupt it.
     pub(crate) is_signalled: bool,
+    /// The latest signals that it has got and that may have been crashes.
+    pub(super) crash_signals: Vec<CrashSignal>,
     /// The loop in which it waits for others.
     pub(crate) spins_at: Option<Spin>,
     /// Set while another guest is attached to it with `ptrace`.
@@ -227,6 +230,7 @@ impl Thread {
             has_waited: false,
             awaits: None,
             is_signalled: false,
+            crash_signals: Vec::new(),
             spins_at: None,
             traced: None,
             naps: 0,

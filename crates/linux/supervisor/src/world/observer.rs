@@ -1,9 +1,10 @@
 //! The interface through which a machine reports what its programs do.
 
+use seedstorm_model::failure::Crash;
 use seedstorm_model::process::capture::NodeEvent;
 use seedstorm_model::process::site::Site;
 
-use crate::inferior::Inferior;
+use crate::inferior::{CrashSignal, Inferior};
 
 /// Receives the output, the system calls and the crashes of a machine's programs, and can stop the machine at them.
 pub trait Observer {
@@ -71,6 +72,11 @@ pub trait Observer {
 
     /// A thread is about to get a signal that kills its process. A bad memory access comes with its address.
     fn capture_crash(&mut self, _process: &Inferior, _thread: u32, _signal: (i32, Option<u64>)) {}
+
+    /// A process whose threads have got these signals is about to end. Returns the one that it dies of, with its place.
+    fn locate_crash(&self, _process: &Inferior, _signals: &[CrashSignal]) -> Option<(CrashSignal, Crash)> {
+        None
+    }
 
     /// For progress reports: a program has made this system call, or has computed for as long as `amount` calls take.
     fn count_work(&self, _program: &str, _call: Option<&'static str>, _amount: u64) {}

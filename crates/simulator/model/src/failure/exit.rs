@@ -46,7 +46,7 @@ impl Exit {
     }
 
     /// The name of the signal, without `SIG`.
-    fn signal_name(self) -> Option<&'static str> {
+    pub(super) fn signal_name(self) -> Option<&'static str> {
         let Self::Signal(number) = self else { return None };
         SIGNALS.get(usize::try_from(number).ok()?.checked_sub(1)?).copied()
     }

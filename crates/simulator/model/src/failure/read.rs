@@ -2,14 +2,14 @@
 //!
 //! The sentences in this file are those of released versions. They must not change with the ones that are written.
 
-use super::{Exit, FailureCause, Symptom, TestCase, signal_number};
+use super::{CRASHED_IN, Crash, Exit, FailureCause, Symptom, TestCase, signal_number};
 use crate::evidence::{CAUSE, Evidence, without_some};
 
 /// The name of the value that holds the [last error](crate::process::Process::last_error) in a node's log.
 pub const LAST_ERROR: &str = "last error";
 
 /// The values of evidence that only give background. Whether a failure has them does not make it another one.
-pub const BACKGROUND: [&str; 2] = [LAST_ERROR, "unsupported"];
+pub const BACKGROUND: [&str; 3] = [LAST_ERROR, "unsupported", CRASHED_IN];
 
 /// Evidence in the words of version 0.3, and of version 0.4.
 const REWORDED: [[&str; 2]; 5] = [
@@ -119,8 +119,8 @@ impl FailureCause {
 
     /// Whether a run of possibly edited code shows a stored failure of the same property again.
     ///
-    /// A stored failure without a case or a message matches any. One of a protocol's own check matches every failure,
-    /// because the protocol may have reworded its evidence.
+    /// A stored failure without a case, a message or the place of a crash matches any. One of a protocol's own check
+    /// matches every failure, because the protocol may have reworded its evidence.
     #[must_use]
     pub fn recurs(stored: &Evidence, now: &Evidence) -> bool {
         let (mut old, mut new) = (Self::of(stored), Self::of(now));
@@ -138,13 +138,35 @@ impl FailureCause {
     #[must_use]
     pub fn recurs_as(&self, now: &Self) -> bool {
         let (mut old, mut new) = (self.clone(), now.clone());
+        let [old_crash, new_crash] = [&mut old, &mut new].map(|cause| cause.crash().and_then(Option::take));
+        if new_crash.as_ref().is_some_and(Crash::is_decisive) {
+            // Versions up to 0.7 identified a crash by what its handler had printed.
+            old.forget_output();
+        }
+        let is_same_crash = old_crash.is_none_or(|old| new_crash.is_some_and(|new| old.recurs_as(&new)));
         let is_same_case = match (old.take_case(), new.take_case()) {
             (Some(old), Some(new)) => old.recurs_as(&new),
             (old, _) => old.is_none(),
         };
         let (old_message, new_message) = (old.take_message(), new.take_message());
         let is_same_message = old_message.is_none() || old_message == new_message;
-        matches!(old, Self::Other { .. }) || old == new && is_same_case && is_same_message
+        matches!(old, Self::Other { .. }) || old == new && is_same_case && is_same_message && is_same_crash
+    }
+
+    pub(super) fn crash(&mut self) -> Option<&mut Option<Crash>> {
+        match self {
+            Self::Exit { crash, .. } | Self::Test { crash, .. } | Self::NotRecovered { crash, .. } => Some(crash),
+            _ => None,
+        }
+    }
+
+    /// Leaves out what the program has printed and answered before it has ended.
+    pub(super) fn forget_output(&mut self) {
+        self.take_case();
+        self.take_message();
+        if let Self::Exit { has_served, .. } = self {
+            *has_served = true;
+        }
     }
 
     fn take_message(&mut self) -> Option<String> {
@@ -182,13 +204,13 @@ impl FailureCause {
         }
         evidence.get("last output").or(evidence.get("last exit"))?;
         if let Some(end) = kind.strip_prefix("the test ") {
-            return Some(Self::Test { status: exit_of_0_4(end), case: None });
+            return Some(Self::Test { status: exit_of_0_4(end), case: None, crash: None });
         }
         let (host, what) = kind.split_once(' ')?;
         let service = without_replica(host);
         if let Some(status) = exit_of_0_4(what) {
             let has_served = evidence.get("exited").is_none();
-            return Some(Self::Exit { service, status, has_served, case: None, message: None });
+            return Some(Self::Exit { service, status, has_served, case: None, message: None, crash: None });
         }
         let symptom = match what.split_once(" within ")?.0 {
             "has not finished" => Symptom::Unfinished,
@@ -196,7 +218,7 @@ impl FailureCause {
             "has not stayed up" => Symptom::Unstable,
             _ => return None,
         };
-        Some(Self::NotRecovered { service, symptom, message: None })
+        Some(Self::NotRecovered { service, symptom, message: None, crash: None })
     }
 }
 
@@ -254,15 +276,44 @@ mod tests {
     use seedstorm_base::time::Span;
 
     use super::*;
-    use crate::failure::{NotRecovered, ServiceExit};
+    use crate::failure::{CrashFrame, NotRecovered, ServiceExit};
 
     fn exit(service: &str, exit: Exit, last_output: &str) -> Evidence {
         exit_with(service, exit, last_output, "")
     }
 
     fn exit_with(service: &str, exit: Exit, last_output: &str, message: &str) -> Evidence {
-        let (host, program) = (service, "db");
-        ServiceExit { service, host, exit, program, last_output, message, has_served: true, hint: None }.evidence()
+        let (host, program, crash) = (service, "db", None);
+        ServiceExit { service, host, exit, crash, program, last_output, message, has_served: true, hint: None }
+            .evidence()
+    }
+
+    /// A handler prints this message and exits with 1.
+    fn crash(signal: i32, function: Option<&str>, location: &str, message: &str) -> Evidence {
+        let frames = vec![CrashFrame { function: function.map(str::to_owned), location: location.to_owned() }];
+        let crash = Crash { signal, frames, is_in_child: false };
+        let (service, host, program, exit, crash) = ("db", "db", "db", Exit::Code(1), Some(&crash));
+        ServiceExit { service, host, exit, crash, program, last_output: "", message, has_served: true, hint: None }
+            .evidence()
+    }
+
+    #[test]
+    fn a_fault_is_identified_by_its_place_and_an_abort_also_by_its_message() {
+        let cause = |signal, line, message| FailureCause::of(&crash(signal, Some("load"), line, message));
+        assert_eq!(cause(11, "a.c:1", "during GET"), cause(11, "a.c:1", "during SET"));
+        assert_ne!(cause(11, "a.c:1", ""), cause(11, "a.c:2", ""));
+        assert_ne!(cause(6, "a.c:1", "no log"), cause(6, "a.c:1", "no snapshot"));
+    }
+
+    #[test]
+    fn a_crash_recurs_in_its_function_or_if_the_stored_one_has_no_place() {
+        let load = crash(11, Some("load"), "a.c:1", "report");
+        assert!(FailureCause::recurs(&load, &crash(11, Some("load"), "a.c:7", "")));
+        assert!(FailureCause::recurs(&load, &crash(11, None, "db+0x1100", "")));
+        assert!(!FailureCause::recurs(&load, &crash(11, Some("save"), "a.c:1", "report")));
+        let of_0_7 = exit_with("db", Exit::Code(1), "", "report");
+        assert!(FailureCause::recurs(&of_0_7, &load) && !FailureCause::recurs(&load, &of_0_7));
+        assert!(!FailureCause::recurs(&exit("db", Exit::Code(2), ""), &load));
     }
 
     #[test]
@@ -365,8 +416,8 @@ mod tests {
         assert!(!FailureCause::recurs(&renamed, &exit("cache", Exit::Signal(11), "").node(NodeId(0))));
 
         let (node, symptom, within) = (NodeId(0), Symptom::Unstable, Span::secs(5));
-        let now = NotRecovered { node, service: "db", host: "db-1", symptom, within, detail: "", message: "no log" }
-            .evidence();
+        let (service, host, message) = ("db", "db-1", "no log");
+        let now = NotRecovered { node, service, host, symptom, within, detail: "", message, crash: None }.evidence();
         assert!(FailureCause::recurs(&of_0_4("db-2 has not stayed up within 60s", "last exit"), &now));
         assert!(!FailureCause::recurs(&of_0_4("db-2 has not finished within 60s", "last exit"), &now));
     }

@@ -4,7 +4,7 @@ use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Span;
 
 use super::exit_message::constant_words;
-use super::{Exit, FailureCause, Symptom, TestCase};
+use super::{Crash, Exit, FailureCause, Symptom, TestCase};
 use crate::evidence::{CAUSE, Evidence};
 
 /// The name of the value that holds the last lines that a program has printed.
@@ -37,6 +37,8 @@ pub struct ServiceExit<'a> {
     pub host: &'a str,
     /// How the program has ended.
     pub exit: Exit,
+    /// The crash that has ended it, if its place is known.
+    pub crash: Option<&'a Crash>,
     /// The name of the program.
     pub program: &'a str,
     /// The last lines that it has printed, separated by semicolons.
@@ -53,8 +55,9 @@ impl ServiceExit<'_> {
     /// Its evidence, without a node.
     #[must_use]
     pub fn evidence(&self) -> Evidence {
-        let Self { service, host, exit, program, last_output, message, has_served, hint } = *self;
-        let mut evidence = Evidence::new(&format!("{host} {exit}")).text(LAST_OUTPUT, or_none(last_output));
+        let Self { service, host, exit, crash, program, last_output, message, has_served, hint } = *self;
+        let kind = format!("{host} {}", exit.with_crash(crash));
+        let mut evidence = Crash::add_to(crash, Evidence::new(&kind)).text(LAST_OUTPUT, or_none(last_output));
         if let Some(hint) = hint {
             evidence = evidence.text("hint", hint.to_owned());
         }
@@ -68,7 +71,8 @@ impl ServiceExit<'_> {
         let case = may_be_uncaught.then(|| TestCase::of_error(&last_output.replace("; ", "\n"), false)).flatten();
         // A program that a signal ends has had no time for a message.
         let message = constant_words(message).filter(|_| may_be_uncaught || exit == Exit::Code(0));
-        FailureCause::Exit { service: service.to_owned(), status: exit, has_served, case, message }.add_to(evidence)
+        let (service, crash) = (service.to_owned(), crash.cloned());
+        FailureCause::Exit { service, status: exit, has_served, case, message, crash }.add_to(evidence)
     }
 }
 
@@ -92,21 +96,28 @@ pub struct FailedTest<'a> {
     pub last_output: &'a str,
     /// The result of [`TestCase::in_output`]. It is ignored after a timeout.
     pub case: Option<&'a TestCase>,
+    /// The crash that has ended it, if its place is known.
+    pub crash: Option<&'a Crash>,
 }
 
 impl FailedTest<'_> {
     /// Its evidence.
     #[must_use]
     pub fn evidence(&self) -> Evidence {
+        // A test may crash a child process on purpose.
+        let crash = self.crash.filter(|crash| !crash.is_in_child);
         let (kind, cause) = match self.end {
             TestEnd::Exited(exit) => {
-                (format!("the test {exit}"), FailureCause::Test { status: Some(exit), case: self.case.cloned() })
+                let cause = FailureCause::Test { status: Some(exit), case: self.case.cloned(), crash: crash.cloned() };
+                (format!("the test {}", exit.with_crash(crash)), cause)
             }
             TestEnd::TimedOut(limit) => {
-                (format!("the test did not end within {limit}"), FailureCause::Test { status: None, case: None })
+                let cause = FailureCause::Test { status: None, case: None, crash: None };
+                (format!("the test did not end within {limit}"), cause)
             }
         };
-        cause.add_to(Evidence::new(&kind).node(self.node).text(LAST_OUTPUT, or_none(self.last_output)))
+        let evidence = Crash::add_to(crash, Evidence::new(&kind).node(self.node));
+        cause.add_to(evidence.text(LAST_OUTPUT, or_none(self.last_output)))
     }
 }
 
@@ -150,21 +161,24 @@ pub struct NotRecovered<'a> {
     pub detail: &'a str,
     /// The message of that exit, or an empty string.
     pub message: &'a str,
+    /// The crash that has caused that exit, if its place is known.
+    pub crash: Option<&'a Crash>,
 }
 
 impl NotRecovered<'_> {
     /// Its evidence.
     #[must_use]
     pub fn evidence(&self) -> Evidence {
-        let Self { node, service, host, symptom, within, detail, message } = *self;
+        let Self { node, service, host, symptom, within, detail, message, crash } = *self;
         let (what, label) = match symptom {
             Symptom::Unfinished => ("has not finished", "last exit"),
             Symptom::Unhealthy => ("has not passed its health check", LAST_OUTPUT),
             Symptom::Unstable => ("has not stayed up", "last exit"),
         };
         let evidence = Evidence::new(&format!("{host} {what} within {within}")).node(node).text(label, or_none(detail));
-        FailureCause::NotRecovered { service: service.to_owned(), symptom, message: constant_words(message) }
-            .add_to(evidence)
+        let (service, message) = (service.to_owned(), constant_words(message));
+        FailureCause::NotRecovered { service, symptom, message, crash: crash.cloned() }
+            .add_to(Crash::add_to(crash, evidence))
     }
 }
 
@@ -203,6 +217,10 @@ pub(super) fn or_none(output: &str) -> String {
 
 impl FailureCause {
     pub(super) fn add_to(&self, evidence: Evidence) -> Evidence {
-        evidence.text(CAUSE, serde_json::to_string(self).expect("a cause has only strings and numbers"))
+        let mut cause = self.clone();
+        if cause.crash().is_some_and(|crash| crash.as_ref().is_some_and(Crash::is_decisive)) {
+            cause.forget_output();
+        }
+        evidence.text(CAUSE, serde_json::to_string(&cause).expect("a cause has only strings and numbers"))
     }
 }

@@ -1,5 +1,7 @@
 //! `service_exit`: a service exits because a call has failed.
 
+use seedstorm_model::failure::CRASHED_IN;
+
 use super::Objection;
 use crate::comparison::Comparison;
 use crate::results::Rule;
@@ -24,7 +26,12 @@ pub(super) fn check(run: Comparison<'_>) -> Option<Objection> {
     })?;
     let summary = format!("{service} {} when {}", exit.how, run.cause());
     let output = if exit.last_output.is_empty() { "none" } else { &exit.last_output };
-    Some(Objection::new(Rule::ServiceExit, run, summary).variant(service.to_string()).line("output", output.to_owned()))
+    let objection = Objection::new(Rule::ServiceExit, run, summary);
+    let objection = match &exit.crashed_in {
+        Some(place) => objection.variant(format!("{service} in {place}")).line(CRASHED_IN, place.clone()),
+        None => objection.variant(service.to_string()),
+    };
+    Some(objection.line("output", output.to_owned()))
 }
 
 #[cfg(test)]
@@ -48,6 +55,11 @@ mod tests {
             | output: connection refused";
         check(JOB, &format!("{REFUSED_JOB}; exit api: connection refused"), expected);
         check(JOB, &format!("{REFUSED_JOB}; exit api"), &edit(expected, "connection refused", "none"));
+    }
+
+    #[test]
+    fn the_place_of_a_crash_is_a_part_of_the_finding() {
+        check(JOB, &format!("{REFUSED_JOB}; exit api in enqueue"), "service_exit (api in enqueue)");
     }
 
     #[test]

@@ -117,6 +117,7 @@ fn a_crash_is_described_without_its_property() {
         has_served: true,
         case: None,
         message: None,
+        crash: None,
     };
     let values = vec![("seedstorm.cause".to_owned(), json::to_string(&cause))];
     let evidence = Evidence { values, ..Evidence::new("api crashed with SIGSEGV") };

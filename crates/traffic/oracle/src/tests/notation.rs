@@ -404,9 +404,12 @@ impl Parser {
 
     fn exit(&mut self, text: &str, flags: &mut Flags<'_>) {
         let (name, output) = text.split_once(": ").unwrap_or((text, ""));
+        let name_and_place = name.split_once(" in ");
+        let name = name_and_place.map_or(name, |(name, _)| name);
         let end = ServiceEnd {
             node: self.node(name),
             how: "exited with code 1".to_owned(),
+            crashed_in: name_and_place.map(|(_, place)| place.to_owned()),
             last_output: output.to_owned(),
             is_restarted_worker: flags.take("restarted worker"),
         };

@@ -67,17 +67,24 @@ impl OwnOutput {
         self.earlier.retain(|&(end, _)| now <= end + SHUTDOWN);
     }
 
+    /// Its last bytes, as text.
+    fn end(&self, length: usize, secrets: &Secrets) -> String {
+        let bytes: Vec<u8> = self.bytes.range(self.bytes.len().saturating_sub(length)..).copied().collect();
+        secrets.mask(&String::from_utf8_lossy(&without_colours(&bytes)))
+    }
+
+    /// What the program has printed since its last silence.
+    pub(super) fn last_burst(&self, secrets: &Secrets) -> String {
+        self.end(self.recent, secrets)
+    }
+
     /// The message of a program that has just ended, or an empty string.
     ///
     /// Output before the last silence counts too, because a server may take a while to shut down. A line that it has
     /// logged repeatedly does not, or else whichever came last would split its silent exits into many findings.
     pub(super) fn exit_message(&self, secrets: &Secrets) -> String {
-        let text = |length: usize| {
-            let bytes: Vec<u8> = self.bytes.range(self.bytes.len().saturating_sub(length)..).copied().collect();
-            secrets.mask(&String::from_utf8_lossy(&without_colours(&bytes)))
-        };
         let earlier: usize = self.earlier.iter().map(|&(_, length)| length).sum();
-        let texts = [self.recent, self.recent + earlier, self.bytes.len()].map(text);
+        let texts = [self.recent, self.recent + earlier, self.bytes.len()].map(|length| self.end(length, secrets));
         let [recent, late, all] = texts.each_ref().map(|text| lines_of(text));
         let is_new = |line: &&str| all.iter().filter(|other| letters(other).eq(letters(line))).nth(1).is_none();
         let new: Vec<&str> = late.iter().copied().filter(|line| is_indented(line) || is_new(line)).collect();
