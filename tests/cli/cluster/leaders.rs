@@ -59,9 +59,18 @@ fn a_written_fault_can_aim_at_the_leader() {
         |at| format!(r#"{{"id":"at-{at}","at":"{at}","lasts":"2s","who":{{"role":"leader"}},"kind":{{"kill":{{}}}}}}"#);
     let printed = cluster(&lab, "--print", &[]).out.replace("fault_level: cluster", "fault_level: none");
     lab.write("raft.yaml", &format!("{printed}faults: {{timeline: [{}, {}]}}\n", kill("1s"), kill("4s")));
-    let trace = run(&lab, "run raft.yaml --trace --set run_for=6s", &[]).out;
-    let leaders = trace.lines().filter(|line| line.contains("store_leader_elected") && line.contains(" fact "));
-    assert_eq!(leaders.count(), 2, "{trace}");
+    run(&lab, "run raft.yaml --trace trace.jsonl --set run_for=6s", &[]);
+    let trace = lab.read("trace.jsonl");
+    let nodes = |text: &str| {
+        Vec::from_iter(
+            trace
+                .lines()
+                .filter(|line| line.contains(text))
+                .map(|line| serde_json::from_str::<serde_json::Value>(line).unwrap()["on"].clone()),
+        )
+    };
+    let (killed, elected) = (nodes(r#""what":"crash""#), nodes("store_leader_elected"));
+    assert_eq!(killed, [nodes("store_first_leader").pop().unwrap(), elected[0].clone()]);
 }
 
 #[test]
@@ -110,8 +119,9 @@ fn a_removal_with_an_unknown_outcome_wipes_nothing() {
     let printed = cluster(&lab, "--print", &options).out.replace("fault_level: cluster", "fault_level: none");
     let fault = "{id: change, at: 1s, who: node1, kind: {membership: {}}}";
     lab.write("raft.yaml", &format!("{printed}faults: {{timeline: [{fault}]}}\n"));
-    let said = run(&lab, "run raft.yaml --trace --set run_for=6s", &[]);
-    assert!(said.code == 0 && said.out.contains("CommandEnded") && !said.out.contains(" crash "), "{}", said.out);
+    assert_eq!(run(&lab, "run raft.yaml --trace trace.jsonl --set run_for=6s", &[]).code, 0);
+    let trace = lab.read("trace.jsonl");
+    assert!(trace.contains("CommandEnded") && !trace.contains(r#""what":"crash""#));
 }
 
 #[test]

@@ -44,7 +44,11 @@ fn a_slow_failover_is_waited_for_and_so_is_the_loss_after_it() {
 #[test]
 fn a_pass_counts_its_failovers() {
     let Some(lab) = with_replicas("first-only") else { return };
-    assert_says(&one_seed(&lab, ""), 0, &["; 1 failover; 6 of the 7 mixtures of faults not tried"]);
+    assert_says(
+        &one_seed(&lab, ""),
+        0,
+        &["the node that acknowledges writes", " failovers; 9 of the 10 mixtures of faults not tried"],
+    );
 }
 
 #[test]

@@ -82,8 +82,8 @@ impl Mixture {
             Self::Random(5) => json!({ "kill": restart("1s"), "partition": partition("300ms", mixed), "delay": delay }),
             Self::Random(_) => json!({ "partition": partition("100ms", mixed), "delay": delay }),
             // A node restarts, or loses its peers, while it has a configuration that is not committed.
-            Self::Replace => json!({ "kill": restart("4s"), "partition": partition("5s", isolate), "delay": delay }),
-            Self::Shrink => json!({ "kill": restart("4s"), "delay": delay }),
+            Self::Replace => json!({ "kill": restart("8s"), "partition": partition("8s", isolate), "delay": delay }),
+            Self::Shrink => json!({ "kill": restart("8s"), "delay": delay }),
             Self::Follow | Self::Handover | Self::Relay | Self::ShrinkIsolated => json!({ "delay": delay }),
         }
     }

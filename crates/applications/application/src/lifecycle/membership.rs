@@ -20,9 +20,10 @@ use crate::settings::Change;
 use crate::spec::{Application, Role};
 use crate::store::{NODE_REJOINED, NODE_REMOVED};
 
-/// How long a command may take, how long the next attempt waits, and how many a removal gets.
+/// How long a command may take, how long the next attempt waits at first and at most, and how many a removal gets.
 const COMMAND_WITHIN: Span = Span::secs(4);
 const PAUSE: Span = Span::ms(400);
+const LONGEST_PAUSE: Span = Span::secs(2);
 const REMOVALS: usize = 10;
 /// How long a removed server runs on.
 const RUNS_ON: Span = Span::ms(1_500);
@@ -261,8 +262,10 @@ impl Membership {
                 let text = application.change_command(change, node, asked);
                 let how = exit.map_or_else(|| format!("did not end within {COMMAND_WITHIN}"), |exit| exit.to_string());
                 let output = if end.last_output.is_empty() { "none" } else { &end.last_output };
+                // etcd refuses changes until its members have been connected for five seconds.
+                let pause = PAUSE.times(1 + server.attempts as u64 / 2).min(LONGEST_PAUSE);
                 server.failure = format!("`{text}` {how}; last output: {output}");
-                (server.attempt, server.attempts, server.due) = (None, server.attempts + 1, now + PAUSE);
+                (server.attempt, server.attempts, server.due) = (None, server.attempts + 1, now + pause);
                 server.stays |= change == Change::Add && exit.is_none();
                 if change == Change::Remove && server.attempts >= REMOVALS {
                     server.state = State::Doubtful;

@@ -3,7 +3,7 @@
 use std::slice::from_ref;
 
 use seedstorm_application::settings::Failover;
-use seedstorm_application::store::{FAILED_OVER, NODE_REJOINED};
+use seedstorm_application::store::{FAILED_OVER, LEADER_ELECTED, NODE_REJOINED};
 use seedstorm_base::digits::plural;
 use seedstorm_campaign::campaign::answer::Needs;
 use seedstorm_campaign::campaign::{CampaignVerdict, Finding, ScenarioResults};
@@ -78,20 +78,24 @@ fn warnings(store: &StoreTest) -> Vec<String> {
     warnings
 }
 
-/// Counts the failovers in the first mixture of the stores among these scenarios, or says why there was none.
+/// Counts the failovers of the stores among these scenarios, or says why there was none. Without a known leader, only
+/// those in the first mixture show.
 pub(crate) fn failovers(scenarios: &[ScenarioResults]) -> Option<String> {
     let rehearsed = scenarios.iter().filter_map(|it| Some((it, store_of(it)?, store_of(it)?.rehearsal.as_ref()?)));
-    let each =
-        rehearsed.filter(|(_, store, _)| store.has_mixtures).map(|(scenario, store, rehearsal)| {
-            match scenario.tally.facts.get(FAILED_OVER).copied().unwrap_or(0) {
-                0 if store.has_one_server => "one node, no failover".to_owned(),
-                0 if rehearsal.serves_without_each() && rehearsal.failover_time().is_none() => {
-                    "served without each node".to_owned()
-                }
-                0 => "no failover".to_owned(),
-                count => plural(count, "failover"),
+    let each = rehearsed.filter(|(_, store, _)| store.has_mixtures).map(|(scenario, store, rehearsal)| {
+        let times = |fact| scenario.tally.facts.get(fact).copied().unwrap_or(0);
+        // A fixed primary is elected again after its restart.
+        let elections = if rehearsal.failover_time().is_some() { times(LEADER_ELECTED) } else { 0 };
+        match times(FAILED_OVER) {
+            _ if elections > 0 => plural(elections, "failover"),
+            0 if store.has_one_server => "one node, no failover".to_owned(),
+            0 if rehearsal.serves_without_each() && rehearsal.failover_time().is_none() => {
+                "served without each node".to_owned()
             }
-        });
+            0 => "no failover".to_owned(),
+            count => plural(count, "failover"),
+        }
+    });
     each.reduce(|one, other| format!("{one}, {other}"))
 }
 
