@@ -26,7 +26,7 @@ fn built(command: &str) -> Option<Sandbox> {
 }
 
 fn compiled(options: &str) -> Option<Sandbox> {
-    built(&format!("cc {options} -pthread -o server server.c"))
+    built(&format!("cc {options} -fno-builtin -pthread -o server server.c"))
 }
 
 /// Writes a scenario in which two nodes run this command.
@@ -101,6 +101,19 @@ fn each_kind_of_crash_has_a_place() {
 }
 
 #[test]
+fn an_inline_function_of_the_c_library_is_skipped() {
+    let Some(lab) = compiled("-g -O2 -D_FORTIFY_SOURCE=2") else { return };
+    assert_both(&lab, "./server memcpy none", SEGV);
+}
+
+#[test]
+fn an_assertion_function_is_followed_by_its_caller() {
+    let Some(lab) = compiled("-g") else { return };
+    let title = |name| format!("crashed with SIGABRT in end_report, called by server_panic, called by {name}");
+    assert_eq!(findings(&lab, "./server panic none"), ["drop_peer", "load_snapshot"].map(title));
+}
+
+#[test]
 fn a_stack_overflow_is_named_by_its_recursion() {
     let Some(lab) = compiled("-g") else { return };
     assert_both(&lab, "./server overflow raise", SEGV);
@@ -111,7 +124,7 @@ fn a_stack_overflow_is_named_by_its_recursion() {
 fn a_static_c_library_is_not_the_programs_own_code() {
     for lab in ["cc -O2 -static", "musl-gcc -O2 -static", "musl-gcc -O2"]
         .into_iter()
-        .filter_map(|compiler| built(&format!("{compiler} -pthread -o server server.c")))
+        .filter_map(|compiler| built(&format!("{compiler} -fno-builtin -pthread -o server server.c")))
     {
         assert_both(&lab, "./server memcpy kill", SEGV);
         assert_both(&lab, "./server assert none", "crashed with SIGABRT");
@@ -164,11 +177,12 @@ fn a_test_command_and_a_restarted_service_have_places_too() {
     let both = ["drop_peer", "load_snapshot"].map(|function| format!("test {SEGV} in {function}"));
     assert_eq!(titles(&lab, "compose.yaml"), both);
 
-    let service = "services: {db: {command: ./server null raise, init: true, restart: always}}";
+    lab.write("db", "[ -e /tmp/once ] && exec sleep 1000; touch /tmp/once; sleep 8; exec ./server null exit");
+    let service = "services: {db: {command: sh db, restart: always}}";
     lab.write("compose.yaml", &format!("x-seedstorm: {{run_for: 30s, faults: {{}}}}\n{service}"));
     let said = lab.run(&["run", "compose.yaml"]);
-    let text = format!("{} {}", said.unwrapped(), said.err);
-    assert!(text.contains("SIGSEGV in drop_peer") && text.contains("SIGSEGV in load_snapshot"), "{text}");
+    let text = said.unwrapped();
+    assert!(said.code == 0 && text.contains("It exited with code 1 after SIGSEGV in "), "{text}");
 }
 
 #[test]

@@ -21,6 +21,9 @@ static char *volatile nowhere, *volatile beyond_file;
 static volatile int zero, sink;
 static sigjmp_buf recovery;
 
+FUNCTION static void end_report(void) { abort(); }
+FUNCTION static void server_panic(void) { end_report(); }
+
 /* The length of the copy selects different instructions of `memcpy`. */
 #define CRASH(again)                                                  \
     char own[300] = "";                                               \
@@ -32,6 +35,7 @@ static sigjmp_buf recovery;
     if (IS(bug, "trap")) __builtin_trap();                            \
     if (IS(bug, "pointer")) ((void (*)(void))nowhere)();              \
     if (IS(bug, "abort")) abort();                                    \
+    if (IS(bug, "panic")) server_panic();                             \
     if (IS(bug, "overflow")) again();                                 \
     assert(!IS(bug, "assert"));                                       \
     sink = own[zero]

@@ -3,7 +3,7 @@
 use seedstorm_model::failure::{Crash, CrashFrame};
 use seedstorm_supervisor::{CrashSignal, Inferior};
 
-use crate::libraries::{is_library_function, reports_errors};
+use crate::libraries::{is_library_function, is_library_line, reports_errors};
 use crate::stack::{Code, Frame, Place, Unwinder};
 
 /// How many frames of a thread are read.
@@ -14,6 +14,10 @@ const LARGEST_FRAME: u64 = 1 << 20;
 
 /// How often a call must be on the stack to be a part of an endless recursion.
 const REPEATS: usize = 3;
+
+/// Among how many of the program's frames the function of a failed assertion is searched. That of Redis calls another
+/// one, which prints a report and aborts.
+const ABORT_DEPTH: usize = 3;
 
 /// The signal that a process dies of, with its place. `signals` has those that its threads have got, each thread's in
 /// their order. Returns `None` if all have been handled, or if the stack shows none of the program's own code.
@@ -56,7 +60,8 @@ fn own_functions(unwinder: &Unwinder<'_>, frame: &Frame) -> Vec<CrashFrame> {
         function: function.as_deref().map(without_clone_suffix),
         location: line.unwrap_or_else(|| format!("{}+{:#x}", place.file, place.address)),
     });
-    all.filter(|it| !it.function.as_deref().is_some_and(is_library_function)).collect()
+    all.filter(|it| !it.function.as_deref().is_some_and(is_library_function) && !is_library_line(&it.location))
+        .collect()
 }
 
 /// GCC gives the parts and the copies of a function names such as `load.cold` and `load() [clone .isra.0]`.
@@ -65,24 +70,27 @@ fn without_clone_suffix(name: &str) -> String {
     name[..starts.into_iter().flatten().min().unwrap_or(name.len())].to_owned()
 }
 
-/// The innermost frame of the program's own code. Its caller follows if it may only report the errors of others.
+/// The innermost frame of the program's own code. If that only reports the error of a caller, the frames up to that
+/// caller follow.
 fn innermost_own(unwinder: &Unwinder<'_>, stack: &[Frame], signal: i32) -> Vec<CrashFrame> {
-    let mut frames = Vec::new();
-    for frame in stack {
-        for own in own_functions(unwinder, frame) {
-            // Without names, the `abort` of a static glibc cannot be told from the program's rarely used code.
-            let may_be_abort = || {
-                let place = unwinder.place_of(frame).filter(|_| signal == libc::SIGABRT);
-                place.is_some_and(|it| it.module.is_some_and(|module| module.may_be_cold_libc(it.address)))
-            };
-            let needs_caller = own.function.as_deref().map_or_else(may_be_abort, reports_errors);
-            frames.push(own);
-            if !needs_caller {
-                return frames;
-            }
-        }
+    let is_abort = signal == libc::SIGABRT;
+    let mut own = stack.iter().flat_map(|frame| {
+        // Without names, the `abort` of a static glibc cannot be told from the program's rarely used code.
+        let place = unwinder.place_of(frame).filter(|_| is_abort);
+        let may_be_abort = place.is_some_and(|it| it.module.is_some_and(|module| module.may_be_cold_libc(it.address)));
+        own_functions(unwinder, frame).into_iter().map(move |own| {
+            let needs_caller = own.function.as_deref().map_or(may_be_abort, reports_errors);
+            (own, needs_caller)
+        })
+    });
+    let mut frames: Vec<(CrashFrame, bool)> = own.by_ref().take(if is_abort { ABORT_DEPTH } else { 1 }).collect();
+    while frames.last().is_some_and(|&(_, needs_caller)| needs_caller)
+        && let Some(caller) = own.next()
+    {
+        frames.push(caller);
     }
-    frames
+    let last = frames.iter().rposition(|&(_, needs_caller)| needs_caller).map_or(0, |reporter| reporter + 1);
+    frames.into_iter().take(last + 1).map(|(frame, _)| frame).collect()
 }
 
 /// A call that repeats on the stack. Which instruction finds the stack full is a matter of chance, so this takes the

@@ -37,24 +37,16 @@ const FUNCTION_PREFIXES: [&str; 11] = [
     "runtime.",
 ];
 
-/// The functions of the C library that its headers wrap in inline functions, and those that the linker puts before the
-/// program's code because they are rarely called.
-const FUNCTIONS: [&str; 14] = [
-    "abort",
-    "__assert_fail_base",
-    "memcpy",
-    "memmove",
-    "memset",
-    "strcat",
-    "strcpy",
-    "strncat",
-    "strncpy",
-    "fprintf",
-    "printf",
-    "snprintf",
-    "sprintf",
-    "vsnprintf",
-];
+/// The functions of a static glibc that the linker puts before the program's code, because they are rarely called.
+const FUNCTIONS: [&str; 2] = ["abort", "__assert_fail_base"];
+
+/// The headers of glibc with inline functions, such as `atoi` and the `memcpy` of `_FORTIFY_SOURCE`.
+const HEADERS: [&str; 6] = ["stdio.h", "stdio2.h", "stdlib.h", "string_fortified.h", "strings_fortified.h", "unistd.h"];
+
+/// Whether a source line such as `stdlib.h:364` is in a header of the C library.
+pub(crate) fn is_library_line(line: &str) -> bool {
+    line.split_once(':').is_some_and(|(file, _)| HEADERS.contains(&file))
+}
 
 pub(crate) fn is_library_file(name: &str) -> bool {
     name.split_once(".so").is_some_and(|(stem, _)| {
@@ -89,7 +81,7 @@ mod tests {
         for file in ["libcache.so", "libc-client.so.2007", "ld-server", "libm"] {
             assert!(!is_library_file(file), "{file}");
         }
-        for function in ["void std::swap<int>(int&, int&)", "<alloc::vec::Vec<T> as db::Log>::add", "memcpy"] {
+        for function in ["void std::swap<int>(int&, int&)", "<alloc::vec::Vec<T> as db::Log>::add", "abort"] {
             assert!(is_library_function(function), "{function}");
         }
         for function in ["std::string db::name<int>(std::string)", "<db::Log as core::ops::Drop>::drop", "abort_job"] {
