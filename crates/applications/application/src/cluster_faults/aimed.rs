@@ -55,9 +55,11 @@ impl Timeline<'_> {
         (1..).zip((0..count).map(start)).collect()
     }
 
-    /// A cut that ends soon after the election that it causes.
-    fn short_cut(&mut self) -> Span {
-        self.between(self.failover, Span(self.failover.0 / 2 * 3)).max(Span::ms(300))
+    /// Isolates the leader until another one is elected, so that it does not hear of that one's term.
+    fn depose(&mut self, id: &str, mut entry: Value) {
+        entry["lasts"] = json!(self.cut.times(2));
+        entry["kind"]["partition"]["links"]["until"] = LEADER_ELECTED.into();
+        self.isolate(id, entry);
     }
 
     /// Isolates the leader. Clients still reach it.
@@ -67,7 +69,8 @@ impl Timeline<'_> {
     }
 
     fn isolate_sparing(&mut self, id: &str, mut entry: Value, spares: &NodeSet) {
-        entry["kind"] = json!({ "partition": { "links": { "shape": "isolate", "spares": spares } } });
+        let links = &mut entry["kind"]["partition"]["links"];
+        (links["shape"], links["spares"]) = ("isolate".into(), json!(spares));
         (entry["id"], entry["who"]) = (id.into(), json!({ "role": LEADER }));
         self.entries.push(entry);
     }
@@ -80,12 +83,11 @@ impl Timeline<'_> {
         }
     }
 
-    /// The first cut ends soon after the election, so that the old leader can stand for the same term.
+    /// The old leader then stands for the same term as its successor, and asks a voter that has just restarted.
     fn hand_over(&mut self, servers: &[NodeId]) {
         let may_restart = servers.iter().all(|&node| is_exposed(self.application.service(node), "kill"));
         for (round, at) in self.rounds(self.failover + self.cut.times(2)) {
-            let first = self.short_cut();
-            self.isolate(&format!("{CUT_FIRST}-{round}"), json!({ "at": at, "lasts": first }));
+            self.depose(&format!("{CUT_FIRST}-{round}"), json!({ "at": at }));
             let mut entry = json!({ "at": at, "after": { "fact": LEADER_ELECTED }, "lasts": self.cut });
             self.isolate(&format!("{CUT_SUCCESSOR}-{round}"), entry.clone());
             (entry["id"], entry["lasts"]) = (format!("{RESTART_OTHERS}-{round}").into(), json!(Span::ms(1)));
@@ -97,20 +99,18 @@ impl Timeline<'_> {
     /// The first leader takes writes that nobody else gets. The second gets none, since these would hide a loss. The
     /// first leads again, and spreads its old writes for a few round trips. Then the second returns, and replaces them.
     fn relay(&mut self) {
-        let entry = json!({ "at": self.start + self.between(Span::ms(200), Span::ms(800)), "lasts": self.short_cut() });
-        self.isolate(CUT_FIRST, entry);
+        let at = self.start + self.between(Span::ms(200), Span::ms(800));
+        self.depose(CUT_FIRST, json!({ "at": at }));
         for nth in 1..=self.length.0 / self.cut.0 {
-            let (plus, lasts) = match nth % 3 {
-                1 => (Span::ZERO, self.cut.times(2)),
-                2 => (self.between(Span::ms(200), Span::ms(450)), self.cut + self.long_cut()),
-                _ => (self.cut.times(2), self.short_cut()),
-            };
-            let entry = json!({ "after": { "fact": LEADER_ELECTED, "nth": nth, "plus": plus }, "lasts": lasts });
             let id = format!("{CUT_LEADER}-{nth}");
-            if plus == Span::ZERO {
-                self.isolate_sparing(&id, entry, &NodeSet::new())
-            } else {
-                self.isolate(&id, entry)
+            let after = |plus: Span, lasts: Span| json!({ "after": { "fact": LEADER_ELECTED, "nth": nth, "plus": plus }, "lasts": lasts });
+            match nth % 3 {
+                1 => self.isolate_sparing(&id, after(Span::ZERO, self.cut.times(2)), &NodeSet::new()),
+                2 => {
+                    let entry = after(self.between(Span::ms(150), Span::ms(400)), self.cut + self.long_cut());
+                    self.isolate(&id, entry);
+                }
+                _ => self.depose(&id, after(self.cut.times(2), Span::ZERO)),
             }
         }
     }

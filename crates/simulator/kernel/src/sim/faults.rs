@@ -37,9 +37,12 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         }
     }
 
-    /// Schedules the entries that wait for this fact.
+    /// Ends the entries that last until this fact, and schedules those that wait for it.
     pub(super) fn start_after_fact(&mut self, place: usize) {
         let (name, count) = self.facts.counts.name(place);
+        for entry in self.faults.end_at(name, self.now) {
+            self.queue.push(self.now.0, Event::FaultEnds { entry });
+        }
         for (entry, plus) in self.faults.awaiting.take(&self.plan.timeline, (name, count), self.now) {
             self.queue.push_last((self.now + plus).0, entry, Event::FaultBegins { entry });
         }

@@ -23,11 +23,14 @@ pub struct Links {
     /// The nodes whose links the shape leaves alone, such as those of clients.
     #[serde(skip_serializing_if = "NodeSet::is_empty")]
     pub spares: NodeSet,
+    /// A kind of fact that ends the fault before `lasts` has passed, such as that of an election.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub until: Option<String>,
 }
 
 impl Default for Links {
     fn default() -> Self {
-        Self { shape: Shape::All, cut: Vec::new(), flaps: None, spares: NodeSet::new() }
+        Self { shape: Shape::All, cut: Vec::new(), flaps: None, spares: NodeSet::new(), until: None }
     }
 }
 

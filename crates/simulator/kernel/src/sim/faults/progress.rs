@@ -29,6 +29,8 @@ pub(in crate::sim) struct Faults {
     pub(in crate::sim) resolved: Vec<FaultEntry>,
     /// Which of the plan's fixed draws were used.
     pub(in crate::sim) drawn: Vec<bool>,
+    /// Whether a fact can end any entry.
+    ends_at_facts: bool,
     /// When the safety phase would have ended without the entries that it waits for.
     pub(super) extended_since: Option<Time>,
 }
@@ -94,6 +96,10 @@ impl Faults {
             needs_checkpoint: false,
             coverage,
             resolved: Vec::new(),
+            ends_at_facts: plan
+                .timeline
+                .iter()
+                .any(|entry| entry.kind.links().is_some_and(|links| links.until.is_some())),
             extended_since: None,
             drawn: vec![false; plan.draws.len()],
         }
@@ -101,7 +107,21 @@ impl Faults {
 
     #[inline]
     pub(in crate::sim) fn is_waiting_for_facts(&self) -> bool {
-        !self.awaiting.is_empty()
+        !self.awaiting.is_empty() || self.ends_at_facts
+    }
+
+    /// Moves the end of the active entries that last until this fact to now, and returns them.
+    pub(super) fn end_at(&mut self, fact: &str, now: Time) -> Vec<u32> {
+        let mut ended = Vec::new();
+        for &(place, entry) in self.active.iter().filter(|_| self.ends_at_facts) {
+            let resolved = &mut self.resolved[place as usize];
+            if resolved.kind.links().is_some_and(|links| links.until.as_deref() == Some(fact)) {
+                resolved.lasts = resolved.at.map(|at| now.since(at));
+                self.entries[entry as usize].nodes.iter_mut().for_each(|target| target.ends = Some(now));
+                ended.push(entry);
+            }
+        }
+        ended
     }
 
     /// Begins an entry, with its targets resolved as in `bound`.

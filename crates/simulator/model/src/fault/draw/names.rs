@@ -59,6 +59,14 @@ impl Names<'_> {
             if let Some(after) = &entry.after {
                 self.check_awaited(&after.fact, format!("timeline[{n}].after.fact"))?;
             }
+            if let Some(fact) = entry.kind.links().and_then(|links| links.until.as_ref()) {
+                check_name(
+                    "kind of fact",
+                    fact,
+                    self.facts,
+                    format!("timeline[{n}].kind.{}.links.until", entry.kind.kind()),
+                )?;
+            }
         }
         for (n, fixed) in messages.iter().enumerate() {
             let among_nodes = [fixed.from, fixed.to].iter().all(|end| matches!(end, LinkEnd::Node(_)));
