@@ -363,3 +363,13 @@ fn an_entry_can_wait_for_a_node_to_return() {
     ];
     assert_eq!(crashes(test_cluster(3, IDLE).faults(plan)), [(10_000, "n0".to_owned()), (26_000, "n1".to_owned())]);
 }
+
+#[test]
+fn a_link_fault_spares_nodes_and_ends_at_its_fact() {
+    let links =
+        Links { shape: Shape::Isolate, spares: set(&[0]), until: Some("elected".to_owned()), ..Links::default() };
+    let plan = [entry("cut", 7, 300, target(&[3]), Fault::Partition { links })];
+    let cut = relay().faults(plan).run_traced().outcome.plan.timeline.remove(0);
+    assert_eq!(cut.kind.links().unwrap().cut[0], Cut { from: set(&[3]), to: set(&[1, 2]) });
+    assert!(cut.lasts < Some(Span::ms(300)), "{cut:?}");
+}
