@@ -37,7 +37,7 @@ fn cluster(lab: &Sandbox, options: &str, more: &[&str]) -> ProgramOutput {
 fn the_second_seed_follows_the_leader_and_its_report_says_who_led() {
     let Some(lab) = with_raft("stale-read") else { return };
     let said = cluster(&lab, &format!("--seeds 1 --no-shrink {FOLLOW}"), &[]);
-    assert_says(&said, 1, &["logged the words `became leader in`", "leaders node0 from", "cut-leader-"]);
+    assert_says(&said, 1, &["logged the words `became leader in`", "1 earlier one, node2 from", "cut-leader-"]);
     let reproducer = "failures/Procfile-program-linearizable-1.reproducer.json";
     let plan = &lab.json(reproducer)["plan"]["timeline"];
     let first = plan.as_array().unwrap().iter().find(|entry| entry["id"] == "cut-leader-1").unwrap();

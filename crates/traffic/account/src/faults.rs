@@ -95,9 +95,7 @@ fn effect(fault: &Fault, who: &str, links: &str) -> (String, bool) {
 pub(crate) fn harm(fault: &Fault, stops_nodes: bool) -> Harm {
     match fault {
         _ if stops_nodes => Harm::Breaks,
-        Fault::Request(_) | Fault::KillChild {} | Fault::Reset { .. } | Fault::Retire {} | Fault::Membership {} => {
-            Harm::Breaks
-        }
+        Fault::Request(_) | Fault::KillChild {} | Fault::Reset { .. } | Fault::Retire {} => Harm::Breaks,
         Fault::Pause { .. }
         | Fault::Preempt { .. }
         | Fault::Slow { .. }

@@ -8,7 +8,7 @@ use seedstorm_history::operations::Answer;
 use seedstorm_kernel::sim::{Record, RecordKind, answer_name};
 use seedstorm_model::conflict::Access;
 use seedstorm_model::failure::Exit;
-use seedstorm_model::fault::{FaultPlan, Target};
+use seedstorm_model::fault::{FaultKind, FaultPlan, Target};
 use seedstorm_model::process::capture::{CallResult, Captured, LifecycleEvent, NodeEvent, SystemCall};
 use seedstorm_model::process::jitter::Delay;
 use seedstorm_model::process::site::Call;
@@ -59,6 +59,8 @@ pub struct Recorder {
     paths: BTreeSet<(NodeId, String)>,
     /// The lifecycle events of each node whose facts are not in the trace yet, each with the detail of its fact.
     announced: BTreeMap<NodeId, Vec<(String, LifecycleEvent)>>,
+    /// The nodes that have rejoined a store, each with its time.
+    rejoined: Vec<(NodeId, Time)>,
     /// When the faults have stopped.
     healed: Option<Time>,
     tests: TestRuns,
@@ -138,7 +140,10 @@ impl Recorder {
                 Some(LifecycleEvent::Removed) => {
                     lifecycle("has been removed from the store, and will lose its disk", Topic::Other, false)
                 }
-                Some(LifecycleEvent::Rejoined) => lifecycle("has rejoined the store", Topic::Other, false),
+                Some(LifecycleEvent::Rejoined) => {
+                    self.rejoined.extend(place.1.map(|node| (node, record.at)));
+                    lifecycle("has rejoined the store", Topic::Other, false)
+                }
                 Some(LifecycleEvent::Killed(signal)) => {
                     lifecycle(&format!("is ended by signal {signal}"), Topic::Exit, true)
                 }
@@ -351,6 +356,10 @@ impl Recorder {
                 entry.text += &format!(", cut short after {}", rounded(until.since(entry.at)));
             }
             entry.until = entry.until.or(fault.lasts.map(|lasts| entry.at + lasts));
+            if fault.kind.kind() == FaultKind::Membership {
+                let back = |node| self.rejoined.iter().find(|it| it.0 == node && it.1 > entry.at).map(|it| it.1);
+                entry.until = impact.nodes.iter().map(back).try_fold(entry.at, |last, at| Some(last.max(at?)));
+            }
         }
         let mut account = Account { tests: self.tests.finish(), ..self.timeline.finish() };
         for entry in &mut account.entries {

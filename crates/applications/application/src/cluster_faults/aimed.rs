@@ -159,7 +159,7 @@ pub(super) fn add(
         Mixture::Handover => timeline.hand_over(&servers),
         Mixture::Relay => timeline.relay(),
         Mixture::Replace | Mixture::Shrink | Mixture::ShrinkIsolated => {
-            timeline.change_membership(mixture, &servers, rehearsal)
+            timeline.change_membership(mixture, &servers, rehearsal);
         }
     }
     scenario.run_for = start + length;

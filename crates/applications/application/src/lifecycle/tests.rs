@@ -49,6 +49,8 @@ impl Run {
                     Action::Instruct(node) => self.take_orders(due, node),
                     Action::Violate(violation) | Action::GiveUp(violation) => self.violation = Some(violation),
                     Action::EndFaults
+                    | Action::Reboot { .. }
+                    | Action::Report { .. }
                     | Action::Cut(_)
                     | Action::Heal
                     | Action::HealAfterActiveFaults

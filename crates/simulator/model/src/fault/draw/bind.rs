@@ -61,7 +61,7 @@ impl<'a> Targets<'a> {
                     match &entry.who {
                         Target::LinksBetween(groups) => self.link_groups(groups, links, key),
                         _ if links.spares.is_empty() => {
-                            links.cut = cuts_around(links.shape, &around, &self.all_nodes, key)
+                            links.cut = cuts_around(links.shape, &around, &self.all_nodes, key);
                         }
                         _ => links.cut = cuts_around(links.shape, &around, &self.all_nodes.without(&links.spares), key),
                     }

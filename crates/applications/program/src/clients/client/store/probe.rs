@@ -153,7 +153,8 @@ impl Requester<'_> {
         let answers = async |&place: &usize| {
             let Some(known) = self.store.known.get() else { return false };
             // A server that is behind may lack the key. If it says that with a plain error, an old key shows that it serves.
-            for key in [key, &self.store.first_key.borrow().clone()] {
+            let first = self.store.first_key.borrow().clone();
+            for key in [key, &first] {
                 let Some((response, answer)) = self.get(key, place, patience).await else { break };
                 if self.store.is_missing(known, &answer)
                     || response.status.is_success() && !values_in(&answer).is_empty()
