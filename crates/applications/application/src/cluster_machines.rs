@@ -16,15 +16,20 @@ const SCHEDULINGS: [Scheduling; 4] =
 const RECONNECTS_EVERY: u64 = 4;
 
 /// Writes the choices of this seed into the scenario, unless it states these settings. Only the number of
-/// processors changes the boot, and so perhaps the first leader. A seed that `needs_rehearsed_boot` keeps that number.
-pub(crate) fn choose(scenario: &mut Scenario, seed: Seed, needs_rehearsed_boot: bool) -> Result<(), ScenarioError> {
+/// processors changes the boot, and so perhaps the first leader. A seed that `is_as_rehearsed` keeps that number.
+pub(crate) fn choose(scenario: &mut Scenario, seed: Seed, is_as_rehearsed: bool) -> Result<(), ScenarioError> {
     // The choices are random, so that each mixture of faults meets all of them.
     let mut random = RngKey::new(seed).fold_in_str("cluster machines").stream();
-    let scheduling = SCHEDULINGS[random.below(SCHEDULINGS.len() as u64) as usize];
+    let scheduling = match SCHEDULINGS[random.below(SCHEDULINGS.len() as u64) as usize] {
+        // Longer naps would delay the failover that this seed waits for.
+        Scheduling::Coarse if is_as_rehearsed => Scheduling::SystemCalls,
+        scheduling => scheduling,
+    };
     let keeps_alive = random.below(RECONNECTS_EVERY) != 0;
-    let keeps_processors = needs_rehearsed_boot || stored::states_processors(scenario);
+    let keeps_processors = stored::states_processors(scenario);
     stored::edit(&mut scenario.params, |settings| {
-        if settings.scheduling.is_none() && scheduling == Scheduling::Coarse && !keeps_processors {
+        let may_have_one = !keeps_processors && settings.rehearsal.as_ref().is_some_and(|it| it.supports_one_processor);
+        if settings.scheduling.is_none() && scheduling == Scheduling::Coarse && may_have_one {
             // Runtimes such as Go's then wake far fewer threads.
             settings.processors = 1;
         }

@@ -25,6 +25,9 @@ pub struct Params {
     pub writes: u32,
     /// The relative frequency of `append` operations.
     pub appends: u32,
+    /// With a `promise`: whether appends get as many keys of their own, so that no write hides them. Default: false.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub separate_appends: bool,
     /// The relative frequency of `cas` (compare-and-set) operations.
     pub cas: u32,
     /// The minimum size of written values in bytes, up to 1 MiB. Shorter values are padded.
@@ -81,6 +84,7 @@ impl Default for Params {
             reads,
             writes,
             appends,
+            separate_appends: false,
             cas,
             value_bytes,
             promise: None,

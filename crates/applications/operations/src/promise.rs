@@ -1,7 +1,7 @@
 //! The workload that tests the promise of a replicated store.
 //!
 //! A key that is overwritten all the time hides a lost write, and one that a snapshot should have kept. So some keys
-//! are written only once, and those that get appends are never overwritten. After the faults, each client waits until
+//! are written only once, and appends may have keys that are never overwritten. After the faults, each client waits until
 //! the store accepts a write again, and then reads the keys whose writes were acknowledged.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -61,7 +61,7 @@ impl PromiseLoad {
         Some(Self {
             promise: params.promise.filter(|_| params.operations.is_empty())?,
             shared: Kv::new(&params.of_store()),
-            lists: if params.appends > 0 { params.keys } else { 0 },
+            lists: if params.separate_appends { params.keys } else { 0 },
             first_own_key: FIRST_OWN_KEY.max(params.keys.saturating_mul(2).saturating_add(FIRST_SHARED_KEY)),
             clients: params.clients.into(),
             latest: BTreeMap::new(),
@@ -71,7 +71,7 @@ impl PromiseLoad {
     }
 
     pub(crate) fn why_unused(&self, field: &str) -> Option<&'static str> {
-        let is_of_shared_keys = ["keys", "reads", "writes", "appends", "cas"].contains(&field);
+        let is_of_shared_keys = ["keys", "reads", "writes", "appends", "separate_appends", "cas"].contains(&field);
         (is_of_shared_keys && self.promise == Promise::Durable).then_some("each operation writes a key of its own")
     }
 
@@ -164,8 +164,13 @@ mod tests {
 
     #[test]
     fn keys_that_get_appends_are_read_and_never_overwritten() {
-        let load =
-            PromiseLoad::of(&Params { promise: Some(Promise::Linearizable), clients: 1, ..Params::default() }).unwrap();
+        let load = PromiseLoad::of(&Params {
+            promise: Some(Promise::Linearizable),
+            clients: 1,
+            separate_appends: true,
+            ..Params::default()
+        })
+        .unwrap();
         let keys =
             |name| (0..500).map(|n| draw(&load, 0, n)).filter(|op| op.name() == name).map(|op| op.key()).collect();
         let [appended, put, read]: [BTreeSet<Key>; 3] = ["append", "put", "get"].map(keys);

@@ -104,6 +104,9 @@ impl<P: Process<Op = Op, Reply = Reply>> Workload<P> for Requests {
         if let Some(load) = &self.of_promise {
             return load.why_unused(field);
         }
+        if field == "separate_appends" {
+            return Some("it needs a \"promise\"");
+        }
         let is_of_store = ["keys", "reads", "writes", "appends", "cas", "value_bytes", "promise"].contains(&field);
         (is_of_store && !self.table.is_empty()).then_some("\"operations\" replaces the key-value workload")
     }

@@ -51,6 +51,8 @@ pub(crate) struct RunContext {
     pub(crate) purpose: Purpose,
     /// Whether programs are stopped at each system call, and no snapshots are used.
     pub(crate) is_plain: bool,
+    /// Whether a fault aims at a role, so that the leader must be known.
+    pub(crate) has_roles: bool,
     /// The last instants that the run may have in common with others, in ascending order. Servers take snapshots there.
     pub(crate) forks: Vec<u64>,
     /// The last instant of the shared boot.

@@ -143,7 +143,8 @@ impl Role {
             commands.for_each(|command| command.env.push(format!("HOSTNAME={}", cluster.hosts.name_of(node))));
         }
         let servers = settings.server_nodes(layout);
-        if settings.has_clients(layout) && servers.contains(&node) {
+        let has_roles = settings.store_requests().is_some() || RunContext::with(|context| context.has_roles);
+        if has_roles && servers.contains(&node) {
             program.servers =
                 servers.into_iter().map(|server| (server, cluster.application.address_of(server))).collect();
         }

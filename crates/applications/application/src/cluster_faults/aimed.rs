@@ -116,15 +116,16 @@ impl Timeline<'_> {
     }
 
     fn change_membership(&mut self, mixture: Mixture, servers: &[NodeId], rehearsal: &Rehearsal) {
-        let founder =
-            servers.iter().find(|&&it| Some(&self.application.service(it).name) == rehearsal.founder.as_ref());
-        let removable: Vec<NodeId> = servers.iter().copied().filter(|node| Some(node) != founder).collect();
+        let is_founder = |node: &NodeId| rehearsal.founders.contains(&self.application.service(*node).name);
+        let removable: Vec<NodeId> = servers.iter().copied().filter(|node| !is_founder(node)).collect();
         for (round, mut at) in self.rounds(Span(self.length.0 / 2)) {
             let drawn = removable[self.random.below(removable.len() as u64) as usize];
             let who = match mixture {
                 Mixture::Replace => json!(drawn),
                 _ if rehearsal.leader.is_some() => json!({ "role": FOLLOWERS }),
-                _ => json!(Vec::from_iter(servers.iter().filter(|&node| node != founder.unwrap_or(&drawn)))),
+                _ => json!(Vec::from_iter(
+                    removable.iter().filter(|&&node| node != drawn || removable.len() < servers.len())
+                )),
             };
             if mixture == Mixture::ShrinkIsolated {
                 let entry = json!({ "at": at, "lasts": self.cut + self.long_cut() });

@@ -14,7 +14,7 @@ use crate::settings::Change;
 use crate::spec::{Application, Role};
 use crate::store::{Step, StepKind};
 
-/// How long a wiped server gets to elect itself, or to hear from the others.
+/// How long an added server gets to hear from the others.
 const SETTLES_WITHIN: Span = Span::secs(5);
 
 const HOW_TO_JOIN: &str = "if a wiped node needs another start line, put $REJOIN into that line, and let the command \
@@ -82,7 +82,7 @@ impl ChangeRehearsal {
             Stage::Waiting if kind == StepKind::Wipe => {
                 agenda.actions.push(Action::Cut(isolation(application, node, false)));
                 services.reboot(node, true, now, agenda);
-                self.stage = Stage::Settling(now + SETTLES_WITHIN);
+                self.stage = Stage::Settling(now + limit);
             }
             Stage::Waiting => {
                 membership.deadline = Some(now + limit);

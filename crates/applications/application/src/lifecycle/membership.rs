@@ -25,6 +25,8 @@ const COMMAND_WITHIN: Span = Span::secs(4);
 const PAUSE: Span = Span::ms(400);
 const LONGEST_PAUSE: Span = Span::secs(2);
 const REMOVALS: usize = 10;
+/// A command that fails after this time has probably reached its own timeout.
+const SLOW: Span = Span::secs(1);
 /// How long a removed server runs on.
 const RUNS_ON: Span = Span::ms(1_500);
 /// How long `add` waits for the port of the new server.
@@ -73,6 +75,8 @@ struct Server {
     has_rejoined: bool,
     /// Whether it must not be removed. An addition that has timed out could take effect right after that.
     stays: bool,
+    /// Whether a removal has timed out, so that it may still take effect after the server has rejoined.
+    may_be_removed: bool,
 }
 
 #[derive(Clone)]
@@ -102,9 +106,9 @@ impl Membership {
     pub(super) fn of(application: &Rc<Application>) -> Option<Box<Self>> {
         let settings = application.shared_settings();
         settings.membership.as_ref()?;
-        let founder = settings.rehearsal.as_ref().and_then(|rehearsal| rehearsal.founder.as_ref());
+        let founders = settings.rehearsal.as_ref().map_or(&[][..], |rehearsal| &rehearsal.founders);
         let server =
-            |node| (node, Server { stays: founder == Some(&application.service(node).name), ..Server::default() });
+            |node| (node, Server { stays: founders.contains(&application.service(node).name), ..Server::default() });
         let servers = settings.server_nodes(&application.layout).into_iter().map(server).collect();
         let (application, (first_asked, deadline, is_abandoned, error_exit)) =
             (Rc::clone(application), Default::default());
@@ -200,7 +204,11 @@ impl Membership {
 
     /// Does what is due.
     pub(super) fn work(&mut self, leader: Option<NodeId>, services: &mut Services, agenda: &mut Agenda) {
-        self.is_abandoned |= !self.changing().is_empty() && self.deadline.is_some_and(|at| agenda.has_come(at));
+        if !self.changing().is_empty() && self.deadline.is_some_and(|at| agenda.has_come(at)) {
+            self.changing().iter().for_each(|node| services.on_down(node, agenda.now, true));
+            self.is_abandoned = true;
+            agenda.wake(agenda.now);
+        }
         for node in self.changing().iter() {
             let (settings, now) = (Rc::clone(&self.application.service(node).settings), agenda.now);
             let is_listening = services.is_running(node) && services.ports.is_open(node, settings.port);
@@ -213,11 +221,7 @@ impl Membership {
                     services.reboot(node, true, Time::MAX, agenda);
                 }
                 State::Wiped if self.changing() == self.nodes(|server| server.state == State::Wiped) => {
-                    self.server(node).enter(State::Joining(now), now);
-                    if !settings.names_rejoin() {
-                        services.release(node, agenda);
-                    }
-                    agenda.wake(now);
+                    self.begin_to_join(node, leader, services, agenda);
                 }
                 State::Joining(since)
                     if settings.names_rejoin() || is_listening || agenda.has_come(since + LISTENS_WITHIN) =>
@@ -231,6 +235,22 @@ impl Membership {
         }
     }
 
+    /// A server that starts before its addition may know only the old members. So all removals must be settled, except
+    /// that of a leader.
+    fn begin_to_join(&mut self, node: NodeId, leader: Option<NodeId>, services: &mut Services, agenda: &mut Agenda) {
+        let doubtful = self.nodes(|server| server.state == State::Doubtful).without(&leader.into_iter().collect());
+        let starts_first = !self.application.service(node).settings.names_rejoin();
+        if starts_first && !doubtful.is_empty() {
+            doubtful.iter().for_each(|other| self.server(other).enter(State::Leaving, agenda.now + LONGEST_PAUSE));
+        } else {
+            self.server(node).enter(State::Joining(agenda.now), agenda.now);
+            if starts_first {
+                services.release(node, agenda);
+            }
+        }
+        agenda.wake(agenda.now);
+    }
+
     fn welcome(&mut self, node: NodeId, agenda: &mut Agenda) {
         self.server(node).enter(State::Member, agenda.now);
         self.tell_clients(node, Presence::Member, agenda);
@@ -242,7 +262,7 @@ impl Membership {
 
     pub(super) fn on_command_end(&mut self, end: &CommandEnd, agenda: &mut Agenda) {
         let ended = |(&node, server): (&NodeId, &Server)| Some((node, server.attempt.filter(|it| it.id == end.id)?));
-        let Some((node, Attempt { asked, .. })) = self.servers.iter().find_map(ended) else { return };
+        let Some((node, Attempt { asked, deadline, .. })) = self.servers.iter().find_map(ended) else { return };
         let (application, now) = (Rc::clone(&self.application), agenda.now);
         let server = self.server(node);
         agenda.wake(now);
@@ -266,7 +286,9 @@ impl Membership {
                 let pause = PAUSE.times(1 + server.attempts as u64 / 2).min(LONGEST_PAUSE);
                 server.failure = format!("`{text}` {how}; last output: {output}");
                 (server.attempt, server.attempts, server.due) = (None, server.attempts + 1, now + pause);
-                server.stays |= change == Change::Add && exit.is_none();
+                let has_timed_out = exit.is_none() || now + COMMAND_WITHIN >= deadline + SLOW;
+                server.stays |= change == Change::Add && has_timed_out;
+                server.may_be_removed |= change == Change::Remove && has_timed_out;
                 if change == Change::Remove && server.attempts >= REMOVALS {
                     server.state = State::Doubtful;
                 }
@@ -291,18 +313,30 @@ impl Membership {
         agenda: &mut Agenda,
     ) -> bool {
         let service = self.application.service(node);
-        let Some(server) = self.servers.get_mut(&node).filter(|_| matches!(end.exit, Exit::Code(0 | 1))) else {
+        let Some(server) =
+            self.servers.get_mut(&node).filter(|_| matches!(end.exit, Exit::Code(0 | 1)) && end.crash.is_none())
+        else {
             return false;
         };
         let (now, is_new) = (agenda.now, server.added_at.is_some_and(|at| agenda.now < at + JOINS_WITHIN));
         let has_not_joined = server.state == State::Added || server.state == State::Member && is_new && !end.has_served;
+        let is_removed_late = server.state == State::Member && server.may_be_removed && end.exit == Exit::Code(0);
+        if is_removed_late {
+            server.state = State::Doubtful;
+        }
+        let has_not_joined = has_not_joined && !is_removed_late;
         if server.state == State::Member && !has_not_joined {
             return false;
         }
         if end.exit != Exit::Code(0) {
             self.error_exit.get_or_insert_with(|| format!("{}: {end}", service.name));
         }
-        if server.state == State::Doubtful && agenda.healed.is_none() {
+        if self.is_abandoned || server.state == State::Doubtful && agenda.healed.is_some() {
+            services.on_down(node, now, true);
+            self.tell_clients(node, Presence::Absent, agenda);
+            return true;
+        }
+        if server.state == State::Doubtful {
             server.enter(State::Leaving, now);
         }
         let waits = matches!(server.state, State::Removed(_)) || has_not_joined && service.settings.names_rejoin();
@@ -311,6 +345,8 @@ impl Membership {
             server.enter(State::Joining(now), now + PAUSE);
             server.failure = format!("after `add` had succeeded, {end}");
             self.tell_clients(node, Presence::Absent, agenda);
+        } else if is_removed_late {
+            self.tell_clients(node, Presence::Doubtful, agenda);
         }
         true
     }
@@ -331,10 +367,14 @@ impl Membership {
 
     /// The warnings of a run.
     pub(super) fn notes(&self) -> Vec<String> {
-        let absent = self.absent();
-        let unfinished = absent.iter().filter(|_| self.is_abandoned).filter_map(|node| self.problem(node));
+        // A run that a violation has ended early had no time for that.
+        let unfinished = self.nodes(|server| self.is_abandoned || server.state == State::Doubtful);
+        let unfinished = unfinished.iter().filter_map(|node| self.problem(node));
         let exit =
             self.error_exit.iter().map(|exit| format!("a node exited with an error while it left or joined: {exit}"));
-        unfinished.map(|(_, problem)| format!("a node did not rejoin: {problem}")).chain(exit).collect()
+        unfinished
+            .map(|(_, problem)| format!("a change of membership was not completed: {problem}"))
+            .chain(exit)
+            .collect()
     }
 }

@@ -54,7 +54,7 @@ pub struct Step {
     pub node: NodeId,
     /// How long after the boot that happens.
     pub delay: Span,
-    /// How long the other servers may take to serve.
+    /// How long the other servers may take to serve, or the wiped one to settle.
     pub limit: Span,
 }
 
@@ -166,9 +166,12 @@ pub struct Rehearsal {
     /// The server that was removed and added again.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub replaced: Option<String>,
-    /// The server that is never removed, because its start line founds a new store on an empty disk.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub founder: Option<String>,
+    /// The servers that are never removed, because their start lines found a new store on an empty disk.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub founders: Vec<String>,
+    /// Whether the store starts with one processor.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub supports_one_processor: bool,
 }
 
 impl Rehearsal {

@@ -8,7 +8,7 @@ use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::activity;
 use seedstorm_kernel::scenario::{Boot, Scenario, ScenarioError};
 
-use super::engine::{TrialRun, TrialRunner};
+use super::engine::{TrialRun, TrialRunner, TrialScope};
 use super::fault_period::rounded_up;
 use crate::presets::is_exposed;
 use crate::settings::{Change, Failover, StoreRequests};
@@ -45,6 +45,7 @@ pub(super) fn rehearse(
 ) -> Result<Rehearsal, ScenarioError> {
     let (application, known) = (Application::of(&scenario)?, Rehearsal::of(&first));
     let settings = application.shared_settings();
+    let mut on_one_processor = scenario.clone();
     let lasts = rounded_up(ready.since(Time::ZERO));
     scenario.boot = Some(Boot { lasts, seeds: None, seed: Some(Seed(0)), snapshot_every: Some(Span::ZERO) });
     scenario.run_for = lasts + LONGEST_STEP;
@@ -65,6 +66,12 @@ pub(super) fn rehearse(
     if settings.membership.is_some() {
         rehearser.change_membership(&servers, leader)?;
     }
+    stored::edit(&mut on_one_processor.params, |settings| {
+        (settings.processors, settings.rehearsal) = (1, Some(Box::new(rehearser.known.clone())));
+    })?;
+    let TrialRun { outcome, report, .. } = runner.run_trial(&on_one_processor, Seed(0), TrialScope::Tests);
+    let is_in_time = report.ready.is_some_and(|at| at <= ready + Span::secs(1));
+    rehearser.known.supports_one_processor = is_in_time && outcome.is_ok_and(|outcome| outcome.violation.is_none());
     Ok(rehearser.known)
 }
 
@@ -128,8 +135,8 @@ impl Rehearser<'_> {
         Some(leader)
     }
 
-    /// Replaces the last server that does not lead, since some leaders do not remove themselves. The start line of the
-    /// first server often differs from the others, so that is tried too.
+    /// Replaces the last server that does not lead, since some leaders do not remove themselves. The start lines of the
+    /// others may differ, so these are tried on an empty disk.
     fn change_membership(&mut self, servers: &[&Service], leader: Option<NodeId>) -> Result<(), ScenarioError> {
         stored::edit(&mut self.scenario.params, |settings| settings.rehearsal = Some(Box::new(self.known.clone())))?;
         let step = |kind, server: &Service| Step { kind, node: server.node, delay: SHORT_CUT[0], limit: CHANGE_WITHIN };
@@ -144,10 +151,10 @@ impl Rehearser<'_> {
             return Err(ScenarioError::new(format!("params.{}", Change::Add.field()), message));
         }
         self.known.replaced = Some(server.name.clone());
-        let first = servers[0];
-        if first.node != server.node && !first.settings.names_rejoin() {
-            let is_alone = self.step(step(StepKind::Wipe, first))?.report.store.is_alone;
-            self.known.founder = (is_alone == Some(true)).then(|| first.name.clone());
+        let limit = SHORT_CUT[1] + self.known.failover_time().unwrap_or_default();
+        for other in servers.iter().filter(|other| other.node != server.node && !other.settings.names_rejoin()) {
+            let is_alone = self.step(Step { limit, ..step(StepKind::Wipe, other) })?.report.store.is_alone;
+            self.known.founders.extend((is_alone == Some(true)).then(|| other.name.clone()));
         }
         Ok(())
     }

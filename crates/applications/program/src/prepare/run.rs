@@ -14,7 +14,7 @@ use seedstorm_kernel::runner::inspection::Inspection;
 use seedstorm_kernel::runner::{RunOptions, RunResult, Runner};
 use seedstorm_kernel::scenario::{Scenario, ScenarioError};
 use seedstorm_kernel::sim::{Record, RecordKind};
-use seedstorm_model::fault::{FaultKind, FaultPlan};
+use seedstorm_model::fault::{FaultKind, FaultPlan, Target};
 use seedstorm_model::process::anchor::Route;
 use seedstorm_search::route::{self, Recorder};
 
@@ -49,6 +49,7 @@ pub(crate) fn context_for(scenario: &Scenario, plan: &FaultPlan, options: &RunOp
     let route = route::is_requested(plan).then(Recorder::default);
     RunContext {
         is_plain: options.plain,
+        has_roles: plan.timeline.iter().any(|entry| matches!(entry.who, Target::Role(_))),
         short_turns_from: short_turns_from(plan),
         forks,
         boot_ends,

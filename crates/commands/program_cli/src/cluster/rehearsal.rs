@@ -71,6 +71,6 @@ pub(crate) fn notes(completed: &Scenario) -> Vec<String> {
     notes.extend(
         rehearsal.replaced.as_ref().map(|node| format!("rehearsal: {node} was removed, wiped and added again")),
     );
-    notes.extend(rehearsal.founder.as_ref().map(|node| format!("{node} is never removed, because its line starts a new store on an empty disk; to change that, use $REJOIN in it")));
+    notes.extend(rehearsal.founders.iter().map(|node| format!("{node} is never removed, because its line starts a new store on an empty disk; to change that, use $REJOIN in it")));
     notes
 }

@@ -131,6 +131,7 @@ impl Args {
         if self.promise != "durable" {
             yaml.entry(1, "keys", 4);
             yaml.entry(1, "appends", if self.append.is_some() { 4 } else { 0 });
+            yaml.optional(1, "separate_appends", self.append.is_some().then_some(true));
             yaml.entry(1, "cas", if self.cas.is_some() { 2 } else { 0 });
         }
         yaml.entry(1, "value_bytes", json!({ "one_of": [8, 8, 1000] }));

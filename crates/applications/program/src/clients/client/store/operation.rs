@@ -158,7 +158,10 @@ impl Operation<'_> {
             Request::Put { value, .. } => {
                 (self.store.acknowledges(self.known, &answer).then_some(Answer::Done), Some(value))
             }
-            Request::Append { value, .. } => (answers.has_appended(&answer).then_some(Answer::Done), Some(value)),
+            Request::Append { value, .. } => {
+                let is_stated = self.store.acknowledged.as_ref().is_none_or(|pattern| pattern.is_match(&answer.line()));
+                ((is_stated && answers.has_appended(&answer)).then_some(Answer::Done), Some(value))
+            }
             _ => (answers.has_swapped(&answer).map(|it| if it { Answer::Swapped } else { Answer::Mismatch }), None),
         };
         if recognised.is_some() || !self.is_unrecognised(response, &answer) {
