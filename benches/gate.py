@@ -68,7 +68,7 @@ def main() -> None:
     if len(programs) < 2:
         sys.exit(__doc__)
     os.sched_setaffinity(0, {min(os.sched_getaffinity(0))})
-    folders = sorted(folder for folder in SCENARIOS.iterdir() if folder.name not in NOT_BUILT_IN)
+    folders = sorted(folder for folder in SCENARIOS.iterdir() if folder.is_dir() and folder.name not in NOT_BUILT_IN)
     differing, totals, tried = [], [0.0] * len(programs), 0
     for folder in folders:
         runs = gates(programs, str(folder), "--seeds", seeds)
