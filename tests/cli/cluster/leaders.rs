@@ -29,6 +29,10 @@ fn with_raft(words: &str) -> Option<Sandbox> {
     with_lines([0, 1, 2].map(|node| format!("700{node} 7000,7001,7002 {words}")))
 }
 
+fn joining_lines() -> [String; 3] {
+    ["7000", "7001 ${REJOIN:---join 7000}", "7002 ${REJOIN:---join 7000}"].map(str::to_owned)
+}
+
 fn cluster(lab: &Sandbox, options: &str, more: &[&str]) -> ProgramOutput {
     run(lab, &format!("cluster {PORTS} --jobs 1 --recheck-every 0 {options}"), &[&HTTP, more].concat())
 }
@@ -90,8 +94,7 @@ fn an_isolated_leader_is_asked_to_remove_the_others() {
 
 #[test]
 fn a_node_can_join_by_a_flag_and_one_that_would_found_a_new_store_stays() {
-    let lines = |join: &str| ["7000".to_owned(), format!("7001 {join}"), format!("7002 {join}")];
-    let Some(lab) = with_lines(lines("${REJOIN:---join 7000}")) else { return };
+    let Some(lab) = with_lines(joining_lines()) else { return };
     let options = [MEMBERS[0], MEMBERS[1], "--add", "echo --join {leader}"];
     let said = cluster(&lab, &format!("{ONE_SEED} {REPLACE}"), &options);
     assert_says(&said, 0, &["node0 is never removed", "removed and rejoined"]);
@@ -111,17 +114,28 @@ fn commands_that_do_not_work_are_errors() {
     assert_says(&with(MEMBERS[1], "false {port}"), 2, &["--add", "node2 was not added again: `false 7002`"]);
 }
 
-#[test]
-fn a_removal_with_an_unknown_outcome_wipes_nothing() {
-    let Some(lab) = with_raft("") else { return };
-    // Only the node of the rehearsal can be removed.
-    let options = ["--remove", "test {port} = 7002 && ./raft remove {leader} {port}", MEMBERS[2], MEMBERS[3]];
-    let printed = cluster(&lab, "--print", &options).out.replace("fault_level: cluster", "fault_level: none");
+/// Replaces node1 with commands that work only for node2, as the rehearsal needs. Returns the output and the trace.
+fn replace_node1(lab: &Sandbox, [remove, add]: [&str; 2]) -> (ProgramOutput, String) {
+    let printed = cluster(lab, "--print", &["--remove", remove, "--add", add]).out;
     let fault = "{id: change, at: 1s, who: node1, kind: {membership: {}}}";
-    lab.write("raft.yaml", &format!("{printed}faults: {{timeline: [{fault}]}}\n"));
-    assert_eq!(run(&lab, "run raft.yaml --trace trace.jsonl --set run_for=6s", &[]).code, 0);
-    let trace = lab.read("trace.jsonl");
-    assert!(trace.contains("CommandEnded") && !trace.contains(r#""what":"crash""#));
+    let calm = printed.replace("fault_level: cluster", "fault_level: none");
+    lab.write("raft.yaml", &format!("{calm}faults: {{timeline: [{fault}]}}\n"));
+    (run(lab, "run raft.yaml --trace trace.jsonl --set run_for=6s", &[]), lab.read("trace.jsonl"))
+}
+
+#[test]
+fn a_removal_with_an_unknown_outcome_wipes_nothing_and_accuses_nobody() {
+    let Some(lab) = with_raft("") else { return };
+    let (said, trace) = replace_node1(&lab, ["./raft remove {leader} {port} && test {port} = 7002", MEMBERS[3]]);
+    assert_says(&said, 0, &["was not completed: node1 was not removed"]);
+    assert!(trace.contains("Exited(0") && !trace.contains("store_node_removed"));
+}
+
+#[test]
+fn a_node_that_is_not_added_again_gets_a_warning() {
+    let Some(lab) = with_lines(joining_lines()) else { return };
+    let (said, _) = replace_node1(&lab, [MEMBERS[1], "test {port} = 7002 && echo --join {leader}"]);
+    assert_says(&said, 0, &["was not completed: node1 was not added again"]);
 }
 
 #[test]
