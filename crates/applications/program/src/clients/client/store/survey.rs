@@ -206,7 +206,7 @@ impl Requester<'_> {
 
     /// Sends each kind of request to each server. The one at `writer` has just accepted a write. Also returns the first
     /// sign that a request is wrong.
-    pub(super) async fn survey(&self, writer: usize, is_first: bool) -> (Survey, Option<WarmUpFailure>) {
+    pub(super) async fn survey(&self, writer: usize, may_wait: bool) -> (Survey, Option<WarmUpFailure>) {
         let (store, places) = (self.store, self.store.places_from(0));
         // The answer may have the time, or the index of the last write.
         if store.standings.borrow()[writer].returns_values {
@@ -246,7 +246,7 @@ impl Requester<'_> {
         let is_acknowledged = |sample: &Sample| matches!(sample, Sample::Unapplied(it) if answers.acknowledges(it));
         let survey = Survey {
             loses_large_values: unapplied.iter().any(is_acknowledged),
-            unconnected: if is_first { self.find_unconnected(&writes, &reads).await } else { None },
+            unconnected: if may_wait { self.find_unconnected(&writes, &reads).await } else { None },
             examples: self.examples(),
             samples: self.samples.take(),
             writers: writes.iter().map(|write| store.name(write.place).to_owned()).collect(),

@@ -7,6 +7,7 @@ use seedstorm_base::time::Span;
 
 use super::requester::{REPLICATION, Requester, Write};
 use super::survey::PATIENCE;
+use crate::context::RunContext;
 
 /// The pauses between the attempts to write, while the servers elect a leader.
 const PAUSES_MS: [u64; 7] = [300, 1_000, 2_000, 3_000, 6_000, 12_000, 0];
@@ -61,7 +62,9 @@ impl Requester<'_> {
                 (known, None)
             }
             recorded => {
-                let (survey, problem) = self.survey(write.place, recorded.is_none()).await;
+                // A stored run without a rehearsal has a boot of a fixed length, which leaves no time for long waits.
+                let may_wait = recorded.is_none() && RunContext::is_trial();
+                let (survey, problem) = self.survey(write.place, may_wait).await;
                 problem.or_else(|| self.check_missing(&survey)).map_or(Ok(()), Err)?;
                 let mut known = recorded.unwrap_or_else(|| Rehearsal::of(&survey));
                 known.add(&survey);
