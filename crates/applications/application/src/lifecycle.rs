@@ -50,7 +50,7 @@ use seedstorm_model::orchestrator::{Action, Transit};
 use seedstorm_model::process::capture::PacketContent;
 use seedstorm_model::property::{Phase, WorldEvent};
 
-use crate::event::{CommandId, Event, Order};
+use crate::event::{CommandId, Event, Order, ProgramEnd};
 use crate::spec::{Application, Role, StartUp};
 use crate::store::Step;
 use agenda::Agenda;
@@ -186,17 +186,7 @@ impl Lifecycle {
     pub fn on_event(&mut self, now: Time, node: NodeId, event: &Event) {
         self.agenda.now = now;
         match event {
-            Event::Exited(end) => {
-                let is_early = if self.is_orchestrated() { self.stage <= Stage::Booted } else { !self.has_had_faults };
-                let may_be_job = is_early && !self.agenda.is_trial();
-                self.show_exit_to_stepper(node, end);
-                if !self.is_exit_of_change(node, end) {
-                    self.services.on_exit(node, end, may_be_job, &mut self.agenda);
-                }
-                self.requests.on_down(node);
-                self.services.ports.on_change(now, node, &[]);
-                self.faults.forget_pauses(node);
-            }
+            Event::Exited(end) => self.on_exit(node, end),
             Event::CommandEnded(end) => {
                 let end = &self.tests.as_if_ended(end);
                 self.services.on_command_end(node, end, now);
@@ -245,6 +235,18 @@ impl Lifecycle {
             event => return self.reports.add(now, node, event),
         }
         self.agenda.wake(now);
+    }
+
+    fn on_exit(&mut self, node: NodeId, end: &ProgramEnd) {
+        let is_early = if self.is_orchestrated() { self.stage <= Stage::Booted } else { !self.has_had_faults };
+        let may_be_job = is_early && !self.agenda.is_trial();
+        self.show_exit_to_stepper(node, end);
+        if !self.is_exit_of_change(node, end) {
+            self.services.on_exit(node, end, may_be_job, &mut self.agenda);
+        }
+        self.requests.on_down(node);
+        self.services.ports.on_change(self.agenda.now, node, &[]);
+        self.faults.forget_pauses(node);
     }
 
     /// A trial run learns here that all that has happened so far can be a part of the boot.

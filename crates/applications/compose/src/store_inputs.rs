@@ -259,7 +259,8 @@ impl Reader<'_> {
         let literals = self.literals(typed);
         for Withheld { name, value, .. } in self.inputs.withheld.iter().filter(|it| !it.is_plain) {
             let named = literals.iter().map(|it| it.range.clone()).filter(|range| text[range.clone()] == *value);
-            // A short password may also be an ordinary word, but hardly after the `:` or the `>` of a user's definition.
+            // A short password may also be an ordinary word, but hardly after the `:` or the `>` of a user's
+            // definition.
             let is_in_account = |start: usize| {
                 text[..start].ends_with([':', '>']) && !text[start + value.len()..].starts_with(char::is_alphanumeric)
             };

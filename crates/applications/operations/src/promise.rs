@@ -1,8 +1,8 @@
 //! The workload that tests the promise of a replicated store.
 //!
 //! A key that is overwritten all the time hides a lost write, and one that a snapshot should have kept. So some keys
-//! are written only once, and appends may have keys that are never overwritten. After the faults, each client waits until
-//! the store accepts a write again, and then reads the keys whose writes were acknowledged.
+//! are written only once, and appends may have keys that are never overwritten. After the faults, each client waits
+//! until the store accepts a write again, and then reads the keys whose writes were acknowledged.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -7,7 +7,7 @@ use seedstorm_model::property::Violation;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::event::ProgramEnd;
+
 use crate::event::{CommandEnd, CommandId, Task};
 
 /// A lifecycle whose machines have booted, and do only what a test says.

@@ -52,7 +52,8 @@ pub struct Program {
     pub(crate) tests: Vec<Command>,
     /// The commands that remove a server from its store and add it, if it has any, with their placeholders.
     pub(crate) membership: Vec<Command>,
-    /// If it is a server of a store whose roles matter: the addresses of all such servers, which fill these placeholders.
+    /// If it is a server of a store whose roles matter: the addresses of all such servers, which fill these
+    /// placeholders.
     pub(crate) servers: BTreeMap<NodeId, [String; 3]>,
     /// Which of their single tests run, for each of these commands that is filtered.
     pub(crate) selections: Vec<Option<Selection>>,

@@ -124,7 +124,7 @@ impl Builder<'_> {
             links: container::second_mounts(settings, base.container.image.as_ref())?,
             healthcheck: None,
             tests: Vec::from_iter(settings.test.map(|_| command.clone())),
-            membership: Vec::new(),
+            membership: self.membership(other_command)?,
             servers: BTreeMap::new(),
             selections: self.selections(),
             judged_exits: JudgedExits::None,
@@ -145,18 +145,21 @@ impl Builder<'_> {
             let command = other_command(&check.command, "pg_isready");
             program.healthcheck = Some(command.map_err(|why| ParamError::new("healthcheck.command", why))?);
         }
-        for (commands, change) in
-            settings.membership.iter().flat_map(|commands| Change::ALL.map(|change| (commands, change)))
-        {
-            let command = other_command(commands.of(change), "./ctl remove {port}");
-            program.membership.push(command.map_err(|why| ParamError::new(change.field(), why))?);
-        }
+
         for (n, test) in settings.tests.iter().enumerate() {
             let command = other_command(&test.command, "pytest");
             let command = command.map_err(|why| ParamError::new(&format!("tests[{n}].command"), why))?;
             program.tests.push(self.with_variables(command, &test.env));
         }
         Ok(program)
+    }
+
+    fn membership(&self, command: impl Fn(&str, &str) -> Result<Command, String>) -> Result<Vec<Command>, ParamError> {
+        let Some(commands) = &self.settings.membership else { return Ok(Vec::new()) };
+        let of = |change: Change| {
+            command(commands.of(change), "./ctl remove {port}").map_err(|why| ParamError::new(change.field(), why))
+        };
+        Change::ALL.into_iter().map(of).collect()
     }
 
     fn with_variables(&self, mut command: Command, variables: &BTreeMap<String, String>) -> Command {

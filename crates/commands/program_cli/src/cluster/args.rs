@@ -40,11 +40,12 @@ pub(crate) struct Args {
     /// The request that appends {value} to {key}. It shows writes that are applied twice, or lost before an overwrite
     #[arg(long, value_name = "REQUEST", requires = "put")]
     pub(super) append: Option<String>,
-    /// A command that removes the node with {port} or {name} through the one with the port {leader}. It must exit with 0
-    /// only if that is committed, because the node then loses its disk
+    /// A command that removes the node with {port} or {name} through the one with the port {leader}. It must exit with
+    /// 0 only if that is committed, because the node then loses its disk
     #[arg(long, value_name = "COMMAND", requires_all = ["put", "add"])]
     pub(super) remove: Option<String>,
-    /// The command that adds such a node again. If the node's start line names $REJOIN, that gets the last line of output
+    /// The command that adds such a node again. If the node's start line names $REJOIN, that gets the last line of
+    /// output
     #[arg(long, value_name = "COMMAND", requires = "remove")]
     pub(super) add: Option<String>,
     /// A header of each HTTP request, such as 'X-Token: $TOKEN'; can be repeated

@@ -152,7 +152,8 @@ impl Requester<'_> {
         let (began, patience) = (self.store.now(), self.store.patience().max(PATIENCE));
         let answers = async |&place: &usize| {
             let Some(known) = self.store.known.get() else { return false };
-            // A server that is behind may lack the key. If it says that with a plain error, an old key shows that it serves.
+            // A server that is behind may lack the key. If it says that with a plain error, an old key shows that it
+            // serves.
             let first = self.store.first_key.borrow().clone();
             for key in [key, &first] {
                 let Some((response, answer)) = self.get(key, place, patience).await else { break };
