@@ -4,6 +4,7 @@
 
 mod bad_input;
 mod costs;
+mod databases;
 mod files;
 mod leaders;
 mod logins;

@@ -112,6 +112,8 @@ fn commands_that_do_not_work_are_errors() {
         &["--remove", "exited with code 4", "last output: no 7002"],
     );
     assert_says(&with(MEMBERS[1], "false {port}"), 2, &["--add", "node2 was not added again: `false 7002`"]);
+    let heedless = "./raft remove {leader} {port}; true";
+    assert_says(&with(heedless, MEMBERS[3]), 2, &["--remove", "while no node could reach another"]);
 }
 
 /// Replaces node1 with commands that work only for node2, as the rehearsal needs. Returns the output and the trace.
@@ -134,7 +136,7 @@ fn a_removal_with_an_unknown_outcome_wipes_nothing_and_accuses_nobody() {
 #[test]
 fn a_node_that_is_not_added_again_gets_a_warning() {
     let Some(lab) = with_lines(joining_lines()) else { return };
-    let (said, _) = replace_node1(&lab, [MEMBERS[1], "test {port} = 7002 && echo --join {leader}"]);
+    let (said, _) = replace_node1(&lab, [MEMBERS[1], "test {port} = 7001 || echo --join {leader}"]);
     assert_says(&said, 0, &["was not completed: node1 was not added again"]);
 }
 

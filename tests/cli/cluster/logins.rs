@@ -108,8 +108,7 @@ fn a_request_in_another_protocol_is_said_to_have_gone_by_that_of_redis() {
     let lab = Sandbox::new();
     lab.write("store.py", GUARDED);
     lab.write("Procfile", "a: /usr/bin/python3 -SI store.py");
-    let sql = ["--put", "INSERT INTO kv VALUES ('{key}', '{value}')", "--get", "SELECT v FROM kv WHERE k = '{key}'"];
-    assert_says(&one_node(&lab, &sql, &[]), 2, &["the request went by the Redis protocol"]);
+    assert_says(&one_node(&lab, &REDIS, &[]), 2, &["the request went by the Redis protocol"]);
 }
 
 #[test]

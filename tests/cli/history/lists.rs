@@ -88,3 +88,25 @@ fn an_element_that_is_appended_twice_is_rejected() {
     assert_snapshot!(error_message(&SKEW.replace("[:append 5 3]", "[:append 5 2]"), &[]), @"x.txt:8: 2 was already appended to 5 in line 4; the elements of a list must be unique, so that each read identifies its writers");
     assert_snapshot!(error_message(&SKEW.replace("[:append 5 3]", "[:write 5 3]"), &[]), @"x.txt:8: txn [[:write 5 3]]: expected [[:append KEY ELEMENT] [:r KEY LIST] …]");
 }
+
+#[test]
+fn a_commit_that_later_reads_lack_gets_a_note() {
+    let lab = Sandbox::new();
+    let lines = ["[:append 1 1]", "[:append 1 2]", "[:append 1 3]", "[:r 1 [1 3]]"]
+        .map(|step| ["invoke", "ok"].map(|kind| format!("{{:process 0 :type :{kind} :f :txn :value [{step}]}}\n")));
+    lab.write("lost.edn", &lines.as_flattened().concat());
+    let said = lab.run(&["history", "lost.edn"]);
+    let text = said.out.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(said.code == 0 && text.starts_with("serializable"), "{text}");
+    assert!(text.contains("T2 appended 2 to key 1 and committed, but 2 is missing from all later reads"), "{text}");
+}
+
+#[test]
+fn the_page_draws_the_cycle_of_an_anomaly() {
+    let lab = Sandbox::new();
+    lab.write("skew.edn", &SKEW.replace(" 6 ", r#" "<i>" "#));
+    assert_eq!(lab.run(&["history", "skew.edn", "--explain", "why.html"]).code, 1);
+    let page = lab.read("why.html");
+    assert_eq!(["class=\"party\"", "class=\"arrow\"", "<i>"].map(|part| page.matches(part).count()), [2, 2, 0]);
+    assert!(page.contains("T2 read key 5 before T3 appended 2 to it"), "{page}");
+}

@@ -251,4 +251,7 @@ fn transactions_have_a_level_if_and_only_if_some_order_says_so() {
         compare(Kind::Registers, HistoryModel::Registers, Question::Has(level), rule);
         compare(Kind::Lists, HistoryModel::Lists, Question::Has(level), rule);
     }
+    for (kind, model) in [(Kind::Registers, HistoryModel::Registers), (Kind::Lists, HistoryModel::Lists)] {
+        compare(kind, model, Question::Has(Level::StrongSessionSerializable), Rule::Sessions);
+    }
 }

@@ -6,6 +6,7 @@
 //! The deep bugs of consensus need several hits on a leader in a row, so some mixtures aim at it.
 
 mod aimed;
+
 mod mixtures;
 
 use seedstorm_base::ids::{NodeId, NodeSet};
@@ -28,6 +29,10 @@ use mixtures::{Mixture, RANDOM};
 const CUTS_CLIENTS_EVERY: u64 = 5;
 /// In one of this many, the threads of a server are delayed.
 const JITTER_EVERY: u64 = 5;
+
+/// A dense seed has this many times the operations, in this fraction of the time.
+const DENSE_LOAD: u64 = 2;
+const DENSE_TIME: u64 = 16;
 
 /// The id of the cut with which the first mixture begins, and the start of those of a restart of all nodes.
 pub const REHEARSED_CUT: &str = "rehearsed-cut";
@@ -85,6 +90,22 @@ fn add_cold_starts(scenario: &mut Scenario, application: &Application, seed: See
     Ok(())
 }
 
+/// Runs more operations in less time, unless the scenario states their pace, or faults with their own times.
+fn make_dense(scenario: &mut Scenario) {
+    if scenario.faults.kinds().next().is_none() && !scenario.workload.contains_key("every") {
+        let boot = scenario.boot.map_or(Span::ZERO, |boot| boot.lasts);
+        scenario.run_for = boot + Span((scenario.run_for - boot).0 / DENSE_TIME);
+        if let Some(ops) = scenario.workload.get_mut("ops") {
+            *ops = ops.as_u64().unwrap_or(0).saturating_mul(DENSE_LOAD).into();
+        }
+    }
+}
+
+fn has_exempt_server(application: &Application) -> bool {
+    let servers = application.shared_settings().server_nodes(&application.layout);
+    !servers.into_iter().all(|node| is_exposed(application.service(node), "partition"))
+}
+
 /// Replaces the level `cluster` with the faults of this seed. Returns whether the scenario has changed.
 ///
 /// # Errors
@@ -96,8 +117,16 @@ pub fn narrow(scenario: &mut Scenario, seed: Seed) -> Result<bool, ScenarioError
         return Ok(false);
     }
     let mixtures = Mixtures::of(stored::read(&scenario.params)?.rehearsal.as_deref());
-    let mixture = mixtures.of_seed(seed);
+    let mixture = match mixtures.of_seed(seed) {
+        mixture @ (Mixture::Random(_) | Mixture::Dense) => mixture,
+        // Any server may come to lead, also one that is exempt.
+        _ if has_exempt_server(&Application::of(scenario)?) => Mixture::Random(seed.0 % RANDOM),
+        mixture => mixture,
+    };
     cluster_machines::choose(scenario, seed, mixture == Mixture::Random(0))?;
+    if mixture == Mixture::Dense {
+        make_dense(scenario);
+    }
     let application = Application::of(scenario)?;
     let servers = application.services.iter().filter(|it| it.role == Role::Server && is_exposed(it, "partition"));
     let servers: Vec<&Service> = servers.collect();

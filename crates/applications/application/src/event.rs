@@ -143,6 +143,8 @@ pub enum StoreEvent {
     Lacks(NodeId),
     /// This server has acknowledged a write.
     Acknowledged(NodeId),
+    /// A server has answered for the first time since it was absent.
+    Answered(NodeId),
     /// Whether the examined server has accepted a write that only it returns.
     IsAlone(bool),
 }

@@ -18,6 +18,7 @@ mod origin;
 mod parts;
 mod requests;
 mod service;
+mod transactions;
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -47,6 +48,7 @@ pub use requests::{RequestKind, StoreRequests, command_words};
 pub use service::{
     BindMount, Dependency, Driver, FaultLevel, RestartPolicy, SharedVolume, TEMPLATES, Test, VolumesFrom, When,
 };
+pub use transactions::{SqlClient, SqlIsolation, SqlProtocol};
 
 /// The settings under `params`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -85,7 +87,8 @@ pub struct Settings {
     pub names: Vec<String>,
     /// The protocol that clients use to send requests: "redis", "etcd", "zookeeper", "nats", "postgres", "mariadb",
     /// `{"sentinel": {"replicas": 1}}`, `{"http": {"get": "GET /kv/{key}", …}}`, `{"requests": {…}}` for a
-    /// client that learns the answers of your store, or `{"program": "COMMAND"}` for a client that you write yourself.
+    /// client that learns the answers of your store, `{"transactions": {…}}` for transactions in SQL, or
+    /// `{"program": "COMMAND"}` for a client that you write yourself.
     pub client: ClientKind,
     /// The database user (`user`) and the SQL statements (`setup`, `get`, `put`, `append` and `cas`) of the `postgres`
     /// and `mariadb` clients. By default, they create a key-value table and use that.
@@ -290,7 +293,7 @@ pub struct Settings {
     /// has only the delays of a busy machine. A kind of fault under `faults` replaces the same kind in the preset.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub fault_level: Option<FaultLevel>,
-    /// For the client `requests`: the time within which the store promises to serve without any one server, such as
+    /// For the clients of a store: the time within which it promises to serve without any one server, such as
     /// "5s". With "none", it is not meant to fail over, and gets no warning about that.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "schema", schemars(with = "Option<String>"))]

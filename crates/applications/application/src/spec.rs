@@ -220,7 +220,7 @@ impl Service {
     /// program, so they share theirs.
     #[must_use]
     pub fn name_in_failures(&self) -> &str {
-        if self.settings.store_requests().is_some() && self.settings.port != 0 { "node" } else { &self.group }
+        if self.settings.tests_store() && self.settings.port != 0 { "node" } else { &self.group }
     }
 
     /// The path in the scenario of one of its settings.

@@ -64,7 +64,8 @@ pub struct StoreInputs {
     pub notes: Vec<String>,
     /// The variables of the machines, with placeholders for those that are not stored.
     env: Variables,
-    concealed: BTreeMap<String, String>,
+    /// The texts with their placeholders, by whether they are passwords. A password may equal the name of its user.
+    concealed: BTreeMap<(bool, String), String>,
     withheld: Vec<Withheld>,
 }
 
@@ -352,7 +353,7 @@ impl StoreInputs {
         for typed in &texts {
             let concealed = reader.conceal(typed);
             reader.note_unset(typed, &concealed);
-            reader.inputs.concealed.insert(typed.text.clone(), concealed);
+            reader.inputs.concealed.insert((typed.syntax == Syntax::Password, typed.text.clone()), concealed);
         }
         Ok(reader.inputs)
     }
@@ -360,7 +361,13 @@ impl StoreInputs {
     /// One of the texts that were read, with placeholders for its credentials.
     #[must_use]
     pub fn conceal<'a>(&'a self, text: &'a str) -> &'a str {
-        self.concealed.get(text).map_or(text, String::as_str)
+        self.concealed.get(&(false, text.to_owned())).map_or(text, String::as_str)
+    }
+
+    /// The same for a text that is nothing but a password.
+    #[must_use]
+    pub fn conceal_password<'a>(&'a self, text: &'a str) -> &'a str {
+        self.concealed.get(&(true, text.to_owned())).map_or(text, String::as_str)
     }
 
     /// The variables of the machines, with paths as they are on the host, and with placeholders for secrets.
@@ -445,6 +452,19 @@ mod tests {
         );
         assert!(matches!(&inputs.notes[..], [note] if note.contains("UNSET is not set")), "{:?}", inputs.notes);
         assert_eq!(inputs.usual_port(2), 7_200);
+    }
+
+    #[test]
+    fn a_password_may_be_the_name_of_its_user() {
+        let typed = [Syntax::Password, Syntax::Request].map(|syntax| Typed {
+            origin: "--sql".into(),
+            text: "root".into(),
+            syntax,
+        });
+        let directory = tempfile::tempdir().unwrap();
+        let inputs =
+            StoreInputs::read(&directory.path().join("compose.yaml"), None, &typed, &Variables::new()).unwrap();
+        assert_eq!([inputs.conceal_password("root"), inputs.conceal("root")], ["[secret:SEEDSTORM_PASSWORD]", "root"]);
     }
 
     #[test]

@@ -25,6 +25,9 @@ pub struct Call {
     /// Whether it is asked after all faults have ended.
     #[serde(default, rename = "final", skip_serializing_if = "std::ops::Not::not")]
     pub is_final: bool,
+    /// The name under which its outcome is counted, if that is not `f`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) counted_as: Option<String>,
 }
 
 /// What came of an operation.
@@ -52,7 +55,7 @@ impl Call {
                 Op::Append(_, more) => ("append", json!(more)),
                 Op::Cas { old, new, .. } => ("cas", json!([old, new])),
             };
-            Self { f: f.to_owned(), key: op.key().to_string().into(), value, is_final: false }
+            Self { f: f.to_owned(), key: op.key().to_string().into(), value, is_final: false, counted_as: None }
         })
     }
 
@@ -135,7 +138,9 @@ mod tests {
 
     #[test]
     fn a_failed_operation_is_refused_and_an_unknown_one_gets_no_reply() {
-        let own = |f: &str| Call { f: f.to_owned(), key: json!(1), value: json!(2), is_final: false }.to_op();
+        let own = |f: &str| {
+            Call { f: f.to_owned(), key: json!(1), value: json!(2), is_final: false, counted_as: None }.to_op()
+        };
         let refused = Ok(Some(Reply::Refused(FAILED)));
         assert_eq!(Completion::Unknown.reply_to(&own("pay")), Ok(None));
         assert_eq!(Completion::Failed.reply_to(&own("pay")), refused);
@@ -146,7 +151,8 @@ mod tests {
 
     #[test]
     fn an_own_operation_and_its_result_reach_the_history() {
-        let call = Call { f: "pay".to_owned(), key: json!(1), value: json!({ "to": "a" }), is_final: false };
+        let call =
+            Call { f: "pay".to_owned(), key: json!(1), value: json!({ "to": "a" }), is_final: false, counted_as: None };
         let op = call.to_op();
         assert_eq!((Call::of(&op), format!("{op:?}")), (call, r#"{"f":"pay","key":1,"value":{"to":"a"}}"#.to_owned()));
         let reply = Completion::Done(json!([7])).reply_to(&op).unwrap();

@@ -31,6 +31,11 @@ pub fn unanswered_finals<O, R>(history: &History<O, R>, is_final: impl Fn(&O) ->
     (others > 0).then(|| format!("{others} of {all} {have} not succeeded, so a loss may have gone unseen"))
 }
 
+/// The limits of the searches in these operations.
+pub(crate) fn limits(operations: &[Operation]) -> Limits<'static> {
+    Limits { steps: STEPS[0] + STEPS[1] * operations.len() as u64, ..Limits::default() }
+}
+
 /// A model, and what is asked of it.
 #[derive(Clone, Debug)]
 pub struct Judge {
@@ -48,6 +53,18 @@ impl Judge {
         Self { options, allowed }
     }
 
+    pub(crate) fn recording<O, R>(
+        &self,
+        (history, events): (&History<O, R>, Vec<Event>),
+        is_final: impl Fn(&O) -> bool,
+    ) -> Result<Recording, ReadError> {
+        let marked = |event: Event| {
+            let is_final = history.in_line(event.line).is_some_and(|operation| is_final(&operation.op));
+            (event, is_final)
+        };
+        Recording::new(Transcript::of(events.into_iter().map(marked)), &self.options)
+    }
+
     /// The verdict on the [events](History::events) of a history, and the instant that it refers to.
     ///
     /// # Errors
@@ -58,17 +75,13 @@ impl Judge {
         (history, events): (&History<O, R>, Vec<Event>),
         is_final: impl Fn(&O) -> bool,
     ) -> Result<(Time, Evaluation), ReadError> {
-        let marked = |event: Event| {
-            let is_final = history.in_line(event.line).is_some_and(|operation| is_final(&operation.op));
-            (event, is_final)
-        };
-        let recording = Recording::new(Transcript::of(events.into_iter().map(marked)), &self.options)?;
+        let recording = self.recording((history, events), is_final)?;
         let operations = &recording.operations;
         if operations.iter().all(|operation| operation.returned.is_none()) {
             return Ok((now, Evaluation::Skip));
         }
-        let limits = Limits { steps: STEPS[0] + STEPS[1] * operations.len() as u64, ..Limits::default() };
-        let Some(anomalies) = recording.anomalies(limits)? else { return Ok((now, Evaluation::Unknown)) };
+
+        let Some(anomalies) = recording.anomalies(limits(operations))? else { return Ok((now, Evaluation::Unknown)) };
         let Some(anomaly) = anomalies.iter().find(|anomaly| !self.allowed.contains(&anomaly.name)) else {
             return Ok((now, Evaluation::Held));
         };

@@ -1,6 +1,7 @@
 //! What a scenario says about the operations of its clients.
 
 use std::collections::BTreeMap;
+use std::num::NonZeroU32;
 
 use seedstorm_kv::kv::{self, Kind, KvParams};
 use seedstorm_model::workload::NoParams;
@@ -37,6 +38,10 @@ pub struct Params {
     /// keys are written only once, and clients read them after the faults. With "durable", all keys are.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub promise: Option<Promise>,
+    /// Transactions that read lists and append to them, in place of `get`, `put`, `append` and `cas`. They need the
+    /// client `transactions`, and use `keys` lists at a time.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub transactions: Option<TransactionParams>,
     /// Settings for operator requests. This protocol has no such requests, so leave it empty.
     pub operator: NoParams,
     /// Your own operations, by name, which replace `get`, `put`, `append` and `cas`. An example is
@@ -54,7 +59,7 @@ pub struct Params {
     pub model: Option<String>,
     /// The consistency level that the history must satisfy, as with `history --level`. Objects take "linearizable", and
     /// registers also "sequential" or "causal". Transactions take "read-uncommitted", "read-committed",
-    /// "snapshot-isolation", "serializable" or "strict-serializable".
+    /// "snapshot-isolation", "repeatable-read", "serializable", "strict-serializable", or a strong level of Elle.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub level: Option<String>,
     /// The initial value of every key in the `model`, as with `history --initial`. By default, keys have no value.
@@ -88,6 +93,7 @@ impl Default for Params {
             cas,
             value_bytes,
             promise: None,
+            transactions: None,
             operator,
             operations,
             model,
@@ -116,6 +122,25 @@ pub enum Promise {
     Linearizable,
     /// Reads may be stale, but no acknowledged write is lost.
     Durable,
+}
+
+/// The transactions of a database's clients.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields, default)]
+#[non_exhaustive]
+pub struct TransactionParams {
+    /// The isolation level that is checked, as with `history --level`. But "repeatable-read" is checked as snapshot
+    /// isolation. At every level, committed transactions must survive.
+    pub promise: String,
+    /// About how many appends a list gets before a new one replaces it.
+    pub appends_per_key: NonZeroU32,
+}
+
+impl Default for TransactionParams {
+    fn default() -> Self {
+        Self { promise: "serializable".to_owned(), appends_per_key: const { NonZeroU32::new(16).unwrap() } }
+    }
 }
 
 /// An operation that the scenario defines for its clients.

@@ -20,6 +20,7 @@ use seedstorm_model::protocol::ParamError;
 use crate::call::{Call, history_op};
 use crate::checker::Checker;
 use crate::checker_command::Confinement;
+use crate::isolation::{IsolationPromise, check_commits};
 use crate::judge::{Judge, excerpt, unanswered_finals};
 use crate::params::Params;
 use crate::{access, conflict};
@@ -36,6 +37,8 @@ pub struct Judgement {
     checker: Option<Checker>,
     /// Whether a read returns a value if any server has it. [`Durable`] then replaces [`Linearizable`].
     reads_any_server: bool,
+    /// What a database promises, if clients run transactions.
+    pub(crate) isolation: Option<IsolationPromise>,
 }
 
 /// The configuration of a protocol whose clients have [`Requests`](crate::Requests).
@@ -73,7 +76,8 @@ impl Judgement {
         let has_register_model = HistoryModel::all().any(|(name, functions)| {
             Some(name) == params.model.as_deref() && functions.contains(&"read") && functions.contains(&"write")
         });
-        Ok(Self { has_own_operations, model, has_register_model, checker, ..Self::default() })
+        let isolation = isolation_of(params)?;
+        Ok(Self { has_own_operations, model, has_register_model, checker, isolation, ..Self::default() })
     }
 
     /// For a scenario without any node for clients, which has no history to check.
@@ -104,6 +108,22 @@ impl Judgement {
             Op::Append(..) | Op::Cas { .. } => exported,
         }
     }
+}
+
+fn isolation_of(params: &Params) -> Result<Option<IsolationPromise>, ParamError> {
+    let Some(transactions) = &params.transactions else { return Ok(None) };
+    let others = [
+        ("operations", !params.operations.is_empty()),
+        ("promise", params.promise.is_some()),
+        ("model", params.model.is_some()),
+    ];
+    if let Some((field, _)) = others.into_iter().find(|(_, is_set)| *is_set) {
+        return Err(ParamError::new(
+            field,
+            "\"transactions\" has a promise and operations of its own; remove this setting",
+        ));
+    }
+    transactions.promise.parse().map(Some).map_err(|why| ParamError::new("transactions.promise", why))
 }
 
 fn table_of(params: &Params) -> Result<Option<Table>, ParamError> {
@@ -215,7 +235,9 @@ impl<P: Process<Op = Op, Reply = Reply, Config: Judged>> Property<P> for ValidHi
     }
 
     fn on_history(&mut self, now: Time, history: &History<Op, Reply>) -> (Time, Evaluation) {
-        self.notes = Vec::from_iter(unanswered_finals(history, |op| Call::own(op).is_some_and(|call| call.is_final)));
+        // The final reads of transactions are repeated until they succeed, or the run fails.
+        let is_final = |op: &Op| self.judgement.isolation.is_none() && Call::own(op).is_some_and(|call| call.is_final);
+        self.notes = Vec::from_iter(unanswered_finals(history, is_final));
         self.judge(now, history)
     }
 
@@ -247,9 +269,9 @@ impl<P: Process<Op = Op, Reply = Reply, Config: Judged>> Property<P> for Lineari
     const ABOUT: &'static str = <check::Linearizable as Property<P>>::ABOUT;
 
     fn applies(config: &P::Config) -> bool {
-        let Judgement { has_own_operations, lacks_clients, has_register_model, reads_any_server, .. } =
+        let Judgement { has_own_operations, lacks_clients, has_register_model, reads_any_server, isolation, .. } =
             *config.judgement();
-        !has_own_operations && !lacks_clients && !has_register_model && !reads_any_server
+        !has_own_operations && !lacks_clients && !has_register_model && !reads_any_server && isolation.is_none()
     }
 
     fn new(_: &P::Config, _: &ClusterLayout) -> Self {
@@ -270,23 +292,28 @@ impl<P: Process<Op = Op, Reply = Reply, Config: Judged>> Property<P> for Lineari
 }
 
 /// No acknowledged write is lost. Each key is written once, and later read from all servers, so this is what
-/// [`check::Linearizable`] finds in such a history.
+/// [`check::Linearizable`] finds in such a history. With transactions, the final reads must have each committed append.
 #[derive(Clone, Debug)]
-pub struct Durable;
+pub struct Durable {
+    has_transactions: bool,
+}
 
 impl<P: Process<Op = Op, Reply = Reply, Config: Judged>> Property<P> for Durable {
     const NAME: &'static str = "durable";
-    const ABOUT: &'static str = "after the faults, some server has each write that was acknowledged";
+    const ABOUT: &'static str = "after the faults, the store has each write that was acknowledged";
 
     fn applies(config: &P::Config) -> bool {
-        config.judgement().reads_any_server
+        config.judgement().reads_any_server || config.judgement().isolation.is_some()
     }
 
-    fn new(_: &P::Config, _: &ClusterLayout) -> Self {
-        Self
+    fn new(config: &P::Config, _: &ClusterLayout) -> Self {
+        Self { has_transactions: config.judgement().isolation.is_some() }
     }
 
     fn on_history(&mut self, now: Time, history: &History<Op, Reply>) -> (Time, Evaluation) {
+        if self.has_transactions {
+            return check_commits(now, history);
+        }
         if !history.operations.iter().any(|operation| operation.op.is_read() && operation.reply.is_some()) {
             return (now, Evaluation::Skip);
         }

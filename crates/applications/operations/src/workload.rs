@@ -16,6 +16,7 @@ use crate::call::{Call, history_op};
 use crate::params::{Definition, Params};
 use crate::promise::PromiseLoad;
 use crate::template::Draw;
+use crate::transactions::TransactionLoad;
 
 /// How long after the heal the final operations come.
 const RECOVERY: Span = Span::secs(10);
@@ -32,6 +33,8 @@ pub struct Requests {
     store: Kv,
     /// It takes the place of `store` if the scenario states a promise.
     of_promise: Option<PromiseLoad>,
+    /// The same if it states `transactions`.
+    of_transactions: Option<TransactionLoad>,
     table: Vec<(String, Definition)>,
     clients: u64,
     /// How many unique numbers an operation needs at most.
@@ -50,7 +53,13 @@ impl Requests {
     ) -> Call {
         let unique = (n * self.clients + u64::from(client.0)) * self.uniques;
         let with = &mut Draw { client: client.0, unique, rng };
-        Call { f: f.clone(), key: definition.key.draw(with), value: definition.value.draw(with), is_final: false }
+        Call {
+            f: f.clone(),
+            key: definition.key.draw(with),
+            value: definition.value.draw(with),
+            is_final: false,
+            counted_as: None,
+        }
     }
 }
 
@@ -63,6 +72,7 @@ impl<P: Process<Op = Op, Reply = Reply>> Workload<P> for Requests {
         Self {
             store: Kv::new(&params.of_store()),
             of_promise: PromiseLoad::of(params),
+            of_transactions: TransactionLoad::of(params),
             table,
             clients: params.clients.into(),
             uniques,
@@ -71,6 +81,9 @@ impl<P: Process<Op = Op, Reply = Reply>> Workload<P> for Requests {
     }
 
     fn op(&self, client: ClientId, n: u64, rng: &mut dyn RandomSource) -> Option<Op> {
+        if let Some(load) = &self.of_transactions {
+            return Some(load.op(OpId { client, n }, n * self.clients, rng));
+        }
         if let Some(load) = &self.of_promise {
             return Some(load.op(client, n, rng));
         }
@@ -81,6 +94,13 @@ impl<P: Process<Op = Op, Reply = Reply>> Workload<P> for Requests {
         let mut left = rng.below(self.table.iter().map(weight).sum());
         let chosen = self.table.iter().find(|it| left.checked_sub(weight(it)).map(|rest| left = rest).is_none())?;
         Some(self.draw(chosen, client, n, rng).to_op())
+    }
+
+    fn op_at(&self, id: OpId, rank: u64, rng: &mut dyn RandomSource) -> Option<Op> {
+        match &self.of_transactions {
+            Some(load) => Some(load.op(id, rank, rng)),
+            None => Workload::<P>::op(self, id.client, id.n, rng),
+        }
     }
 
     fn parse(text: &str) -> Result<Op, String> {
@@ -101,6 +121,10 @@ impl<P: Process<Op = Op, Reply = Reply>> Workload<P> for Requests {
     }
 
     fn why_unused(&self, field: &str) -> Option<&'static str> {
+        if self.of_transactions.is_some() {
+            let is_of_store = ["reads", "writes", "appends", "separate_appends", "cas", "value_bytes"].contains(&field);
+            return is_of_store.then_some("\"transactions\" replaces the key-value workload");
+        }
         if let Some(load) = &self.of_promise {
             return load.why_unused(field);
         }
@@ -122,13 +146,14 @@ impl<P: Process<Op = Op, Reply = Reply>> Workload<P> for Requests {
     fn name_of(op: &Op) -> Option<&'static str> {
         Some(match Call::own(op) {
             Some(Call { f, is_final: true, .. }) => intern(&format!("final {f}")),
-            Some(Call { f, .. }) => intern(&f),
+            Some(Call { f, counted_as, .. }) => intern(&counted_as.unwrap_or(f)),
             None => op.name(),
         })
     }
 
     fn on_reply(&mut self, id: OpId, op: &Op, reply: Reply) -> Step<Op, Reply> {
         self.of_promise.iter_mut().for_each(|load| load.on_reply(id, op, &reply));
+        self.of_transactions.iter_mut().for_each(|load| load.on_reply(id, op, &reply));
         self.has_recovered |= reply.outcome() == Outcome::Ok && Call::own(op).is_some_and(|call| call.is_final);
         Step::Judge(reply)
     }
@@ -138,10 +163,15 @@ impl<P: Process<Op = Op, Reply = Reply>> Workload<P> for Requests {
     }
 
     fn has_finale(&self) -> bool {
-        self.of_promise.is_some() || self.table.iter().any(|(_, definition)| definition.is_final)
+        self.of_promise.is_some()
+            || self.of_transactions.is_some()
+            || self.table.iter().any(|(_, definition)| definition.is_final)
     }
 
     fn final_op(&mut self, client: ClientId, n: u64, since_heal: Span) -> Option<(Span, Op)> {
+        if let Some(load) = &mut self.of_transactions {
+            return load.final_op(client);
+        }
         if let Some(load) = &mut self.of_promise {
             return load.final_op(client, n);
         }

@@ -143,12 +143,12 @@ impl Role {
             commands.for_each(|command| command.env.push(format!("HOSTNAME={}", cluster.hosts.name_of(node))));
         }
         let servers = settings.server_nodes(layout);
-        let has_roles = settings.store_requests().is_some() || RunContext::with(|context| context.has_roles);
+        let has_roles = settings.tests_store() || RunContext::with(|context| context.has_roles);
         if has_roles && servers.contains(&node) {
             program.servers =
                 servers.into_iter().map(|server| (server, cluster.application.address_of(server))).collect();
         }
-        program.is_of_store = settings.store_requests().is_some();
+        program.is_of_store = settings.tests_store();
         program.may_refuse = program.is_of_store && disk.is_damaged;
         let container = &mut program.command.container;
         container.id_offset = if settings.procfile { id_offset(node, disk) } else { 0 };

@@ -17,7 +17,7 @@ const SHORTEST: Span = Span::secs(8);
 
 /// Whether a scenario tests a replicated store.
 pub(crate) fn is_of_store(scenario: &Scenario) -> bool {
-    scenario.protocol == PROTOCOL && stored::read(&scenario.params).is_ok_and(|it| it.store_requests().is_some())
+    scenario.protocol == PROTOCOL && stored::read(&scenario.params).is_ok_and(|it| it.tests_store())
 }
 
 /// When the variations of a run with a violation at this time end, unless the faults stop before that.

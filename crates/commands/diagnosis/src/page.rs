@@ -13,6 +13,7 @@ use seedstorm_campaign::campaign::answer::Answer;
 use seedstorm_campaign::chances::Chance;
 use seedstorm_cli::report::html::{Escaped, THEME, filled};
 use seedstorm_cli::report::restarts;
+use seedstorm_cli::report::run::anomaly;
 use seedstorm_cli::report::run::answer_page::{self, row};
 use seedstorm_cli::report::run::page::{self, MAX_PAGE_BYTES, Page};
 use seedstorm_cli::report::run::{chance_chart, race_page, verdict};
@@ -67,6 +68,10 @@ impl AccountPage<'_> {
             Some(view) => {
                 format!("<p>{}</p>\n{}<dl id=\"evidence\">\n{rows}</dl>\n", Escaped(kind), race_page::html(view))
             }
+            None if answer.anomaly.is_some() => {
+                let picture: String = answer.anomaly.iter().map(anomaly::picture).collect();
+                format!("<p>{}</p>\n{picture}<dl id=\"evidence\">\n{rows}</dl>\n", Escaped(kind))
+            }
             None => format!("<dl id=\"evidence\">\n{}{rows}</dl>\n", row("violation", kind)),
         }
     }
@@ -81,7 +86,9 @@ impl AccountPage<'_> {
             let entries: Vec<Option<usize>> = story.lines.iter().map(in_log).collect();
             kept.extend(entries.iter().copied().chain(story.rows.iter().map(|row| row.failing)).flatten());
             header = self.header(&answer, page);
-            parts.push(("story", answer_page::differences(&answer, "h2", &entries)));
+            // The statements of an anomaly are not the lines of the story.
+            let links = if answer.anomaly.is_some() { &[] } else { &entries[..] };
+            parts.push(("story", answer_page::differences(&answer, "h2", links)));
             parts.push(("runs", both_runs::side_by_side(diagnosis, story, &names, answer.race.is_some())));
         }
         let facts = json!({

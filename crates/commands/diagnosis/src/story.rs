@@ -1,5 +1,6 @@
 //! Puts the diagnosis of a failed run of programs or services into words.
 
+mod anomaly;
 mod conflict;
 mod last_output;
 
@@ -14,6 +15,7 @@ use seedstorm_cli::report::run::first_screen::LOGS;
 use seedstorm_cli::report::run::message;
 use seedstorm_cli::report::terminal::{clipped, count, plural, short_duration};
 use seedstorm_kernel::sim::Outcome;
+use seedstorm_model::anomaly::Anomaly;
 use seedstorm_model::conflict::Conflict;
 use seedstorm_model::label::Label;
 use seedstorm_model::process::capture::{Survival, UnsyncedChange};
@@ -103,6 +105,8 @@ pub(crate) fn answer(diagnosis: &Diagnosis, outcome: &Outcome, names: &NodeNames
     if let Some(conflict) = Conflict::of(&violation.evidence) {
         answer.messages = telling.conflict_rows(&conflict, &violation.evidence);
     }
+    let anomaly = Anomaly::of(&violation.evidence);
+    anomaly.iter().for_each(|anomaly| telling.add_anomaly(anomaly, &violation.evidence, &mut answer));
     answer.messages.extend(telling.leaders_row(violation.at));
     last_output::complete(&mut answer, violation, &diagnosis.failing, story.test.as_ref());
     // The evidence of a tokio service does not have its name.
@@ -126,7 +130,7 @@ pub(crate) fn answer(diagnosis: &Diagnosis, outcome: &Outcome, names: &NodeNames
     }
     answer.effects.append(&mut harmless);
     let best = story.best(usize::MAX);
-    for line in &story.lines {
+    for line in story.lines.iter().filter(|_| anomaly.is_none()) {
         // The title already says how a program has ended, but it has no backtrace.
         let entry = diagnosis.entry(line);
         let is_in_title = answer.title != violation.property

@@ -8,12 +8,14 @@ pub(crate) mod rehearsal;
 pub(crate) mod report;
 pub(crate) mod results;
 mod scenario;
+mod sql;
 pub(crate) mod trial;
 mod yaml;
 
 use std::time::Instant;
 
 use seedstorm_application::spec::PROTOCOL;
+use seedstorm_base::suggest::unknown_name;
 use seedstorm_campaign::runner::Runner;
 use seedstorm_cli::options::added::Command;
 use seedstorm_cli::options::ci_output::open_first_report;
@@ -25,12 +27,16 @@ use seedstorm_cli::terminal::error::CliError;
 use seedstorm_cli::terminal::exit::Exit;
 use seedstorm_cli::terminal::progress::Progress;
 use seedstorm_kernel::runner::runner_named;
+use seedstorm_operations::IsolationPromise;
 
 use nodes::Cluster;
 use results::StoreResults;
 use trial::Trials;
 
 pub(crate) use args::Args;
+
+/// What a store without transactions can promise.
+const PROMISES: [&str; 2] = ["linearizable", "durable"];
 
 impl Command for Args {
     fn execute(&self, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
@@ -53,7 +59,10 @@ fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Resul
     if cluster.launch.is_none() && args.client_lines().any(lacks_host) {
         console.print_note("commands run beside the services of a Compose file, and reach them at {host} and {port}");
     }
-    if args.ports.is_empty() || args.put.is_none() {
+    if args.database()?.is_some_and(|database| database.has_address) {
+        console.print_note("--sql: clients reach each node at its port of --ports, and not at the address in the URL");
+    }
+    if args.ports.is_empty() || !args.has_client() {
         return Err(ports::advise(&trials, &cluster));
     }
     let (cluster, trial) = trials.first_passing(ports::assign(&trials, &cluster)?)?;
@@ -98,8 +107,9 @@ fn check(args: &Args) -> Result<(), CliError> {
     if args.options.shard.is_some() && args.options.seeds.is_none() {
         return Err(CliError::input("--shard needs --seeds"));
     }
+    check_promise(args)?;
     let overwrites = args.cas.as_ref().map(|_| "--cas").or(args.append.as_ref().map(|_| "--append"));
-    if let Some(option) = overwrites.filter(|_| args.promise == "durable") {
+    if let Some(option) = overwrites.filter(|_| args.promise() == "durable") {
         return Err(CliError::input(format!(
             "{option}: --promise durable writes each key only once; remove one of these options"
         )));
@@ -109,4 +119,16 @@ fn check(args: &Args) -> Result<(), CliError> {
     checked.map_err(|error| {
         CliError::input(format!("{}: {}", scenario::option_of(&error.field).unwrap_or_default(), error.message))
     })
+}
+
+fn check_promise(args: &Args) -> Result<(), CliError> {
+    let (promise, level) = (args.promise(), args.promise().parse::<IsolationPromise>());
+    let why = match (args.database()?, level) {
+        (Some(_), Ok(_)) => return Ok(()),
+        (Some(_), Err(why)) => format!("{why}; committed transactions must survive at every level"),
+        (None, _) if PROMISES.contains(&promise) => return Ok(()),
+        (None, Ok(_)) => "an isolation level needs --sql; other stores are `linearizable` or `durable`".to_owned(),
+        (None, Err(_)) => unknown_name(&format!("there is no promise {promise:?}"), promise, PROMISES),
+    };
+    Err(CliError::input(format!("--promise: {why}")))
 }

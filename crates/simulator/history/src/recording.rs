@@ -15,8 +15,8 @@ use seedstorm_base::suggest::unknown_name;
 use serde::Serialize;
 
 use super::checker::{
-    self, Anomaly, Consistency, FailMeaning, HistoryModel, Initial, Level, ObjectModel, Operation, Shape, Table,
-    Transactions, Workload,
+    self, Anomaly, Consistency, FailMeaning, HistoryModel, Initial, Level, ObjectModel, Operation, Precedence, Shape,
+    Table, Transactions, Workload,
 };
 use super::linearizability::{Limits, Verdict};
 use super::read::{Entry, too_much};
@@ -45,7 +45,12 @@ impl FromStr for Question {
     fn from_str(text: &str) -> Result<Self, String> {
         let levels = Level::ALL.into_iter().map(|(name, level)| (name, Self::Has(level)));
         let promises = Consistency::ALL.into_iter().map(|(name, promise)| (name, Self::Keeps(promise)));
-        let others = [("linearizable", Self::Linearizable), ("strongest", Self::Strongest)];
+        // Elle has two names for this level.
+        let others = [
+            ("strong-serializable", Self::Has(Level::StrictSerializable)),
+            ("linearizable", Self::Linearizable),
+            ("strongest", Self::Strongest),
+        ];
         let all: Vec<(&str, Self)> = levels.chain(promises).chain(others).collect();
         let found = all.iter().find(|(name, _)| *name == text).map(|&(_, question)| question);
         found.ok_or_else(|| {
@@ -80,10 +85,11 @@ pub struct Options {
 
 impl Options {
     fn asks_for_real_time(&self) -> bool {
-        matches!(
-            self.question,
-            Some(Question::Has(Level::StrictSerializable) | Question::Strongest | Question::Linearizable)
-        )
+        match self.question {
+            Some(Question::Has(level)) => level.precedence() == Precedence::RealTime,
+            Some(Question::Strongest | Question::Linearizable) => true,
+            Some(Question::Keeps(_)) | None => false,
+        }
     }
 }
 
@@ -174,6 +180,14 @@ pub struct Remark {
     /// When it is worth telling.
     #[serde(skip)]
     pub concerns: Concerns,
+}
+
+impl Remark {
+    /// A remark that is worth telling whatever the verdict is.
+    #[must_use]
+    pub const fn new(about: &'static str, text: String) -> Self {
+        Self { about, text, concerns: Concerns::Any }
+    }
 }
 
 /// Another way to read a file.

@@ -57,9 +57,13 @@ pub enum Label {
     Faults,
     /// The nodes that have led a store, each with its time.
     Leaders,
+    /// The transactions of an anomaly, one in each line.
+    Transactions,
+    /// The same for their dependencies.
+    Dependencies,
 }
 
-const NAMES: [(Label, &str); 25] = [
+const NAMES: [(Label, &str); 27] = [
     (Label::Fault, "fault"),
     (Label::Replay, "replay it"),
     (Label::Intended, "intended?"),
@@ -85,6 +89,8 @@ const NAMES: [(Label, &str); 25] = [
     (Label::Wrong, "wrong"),
     (Label::Faults, "faults"),
     (Label::Leaders, "leaders"),
+    (Label::Transactions, "transactions"),
+    (Label::Dependencies, "dependencies"),
 ];
 
 impl Label {

@@ -3,6 +3,7 @@
 // The derive macro names this crate in the code that it writes, here too.
 extern crate self as seedstorm;
 
+pub mod anomaly;
 pub mod conflict;
 mod evidence;
 pub mod explain;

@@ -1,10 +1,12 @@
 //! The entries of an account.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use seedstorm_base::digits::{count, plural};
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::{Span, Time};
+use seedstorm_model::anomaly::Statement;
 use seedstorm_model::conflict::Access;
 use seedstorm_model::process::capture::UnsyncedChange;
 use seedstorm_wire::{Answer, CallKind, Operation, Verb};
@@ -19,6 +21,8 @@ pub struct Account {
     pub omitted: u64,
     /// The tests and the test commands, by the time at which they began.
     pub tests: Vec<TestRun>,
+    /// The statements of each transaction of the clients, by the id of its operation.
+    pub statements: BTreeMap<String, Vec<Statement>>,
 }
 
 /// One run of a test or of a test command.

@@ -6,6 +6,7 @@ use seedstorm_base::ids::{NodeId, NodeNames};
 use seedstorm_base::time::Time;
 use seedstorm_history::operations::Answer;
 use seedstorm_kernel::sim::{Record, RecordKind, answer_name};
+use seedstorm_model::anomaly::Statement;
 use seedstorm_model::conflict::Access;
 use seedstorm_model::failure::Exit;
 use seedstorm_model::fault::{FaultKind, FaultPlan, Target};
@@ -64,6 +65,7 @@ pub struct Recorder {
     /// When the faults have stopped.
     healed: Option<Time>,
     tests: TestRuns,
+    statements: BTreeMap<String, Vec<Statement>>,
     /// The ids of faults that are longer than the first word of their records.
     long_ids: Vec<String>,
 }
@@ -238,6 +240,10 @@ impl Recorder {
                     entry.details = [format!("$ {command}"), output].map(|line| clipped(line, LONGEST)).into();
                 }
             }
+            NodeEvent::Statement { operation, statement } => {
+                self.open_operation(&operation).into_iter().for_each(|entry| entry.node = Some(statement.server));
+                self.statements.entry(operation).or_default().push(statement);
+            }
             NodeEvent::ServerChosen { operation, server } => {
                 self.open_operation(&operation).into_iter().for_each(|entry| entry.node = Some(server));
             }
@@ -361,7 +367,7 @@ impl Recorder {
                 entry.until = impact.nodes.iter().map(back).try_fold(entry.at, |last, at| Some(last.max(at?)));
             }
         }
-        let mut account = Account { tests: self.tests.finish(), ..self.timeline.finish() };
+        let mut account = Account { tests: self.tests.finish(), statements: self.statements, ..self.timeline.finish() };
         for entry in &mut account.entries {
             for text in entry.details.iter_mut().chain([&mut entry.text, &mut entry.outcome]) {
                 *text = self.connections.known.credentials.0.hide(text);

@@ -12,6 +12,7 @@ mod surroundings;
 
 use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::Time;
+use seedstorm_model::anomaly::Anomaly;
 
 use crate::blame::{AFTERMATH, distance};
 use crate::comparison::Comparison;
@@ -72,8 +73,10 @@ impl Comparison<'_> {
         selection.add_surroundings();
         let mut concurrent_faults = Vec::new();
         if let Some(conflict) = &self.conflict {
-            concurrent_faults = selection.faults_during(conflict);
+            concurrent_faults = selection.faults_during(conflict.period(), conflict.wrong.sent);
             selection.focus_on(conflict, &concurrent_faults);
+        } else if let Some(period) = Anomaly::of(&self.violation.evidence).map(|anomaly| anomaly.period()) {
+            concurrent_faults = selection.faults_during(period, period[0]);
         }
         (story.lines, story.logged) = (selection.in_order(), selection.logged);
         story.concurrent_faults = concurrent_faults;

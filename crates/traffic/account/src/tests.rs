@@ -58,7 +58,7 @@ fn account(mut entries: Vec<Entry>, has_failed: bool) -> Account {
     entries.sort_by_key(|entry| entry.at);
     let (name, place) = (Some("it".into()), String::new());
     let test = TestRun { name, node: TEST, began: ms(0), ended: Some(ms(END)), is_exact: true, has_failed, place };
-    Account { entries, omitted: 0, tests: vec![test] }
+    Account { entries, tests: vec![test], ..Account::default() }
 }
 
 fn violation() -> Violation {

@@ -77,6 +77,6 @@ impl Timeline {
         let mut entries: Vec<Entry> = self.entries.into_values().collect();
         entries.iter_mut().for_each(Entry::conclude);
         entries.sort_by_cached_key(|entry| entry.at.0 as usize);
-        Account { entries, omitted: self.omitted, tests: Vec::new() }
+        Account { entries, omitted: self.omitted, ..Account::default() }
     }
 }

@@ -19,6 +19,8 @@ pub(super) enum Mixture {
     Random(u64),
     /// Each leader is isolated soon after it has acknowledged a write.
     Follow,
+    /// The same, and all nodes restart now and then, with the logs that those leaders have left.
+    FollowAndRestart,
     /// The leader is isolated, then its successor at once, and the others restart.
     Handover,
     /// Leaders are isolated before they have committed, as in Figure 8 of the Raft paper.
@@ -29,11 +31,13 @@ pub(super) enum Mixture {
     Shrink,
     /// The same, but the leader is isolated before it is asked to.
     ShrinkIsolated,
+    /// No faults, but many transactions at the same time.
+    Dense,
 }
 
 /// The order of the mixtures, apart from [`Mixture::Follow`]. The most productive ones come first.
-const TURNS: [Mixture; 14] = {
-    use Mixture::{Handover, Random, Relay, Replace, Shrink, ShrinkIsolated};
+const TURNS: [Mixture; 16] = {
+    use Mixture::{FollowAndRestart, Handover, Random, Relay, Replace, Shrink, ShrinkIsolated};
     [
         Random(0),
         Replace,
@@ -43,11 +47,13 @@ const TURNS: [Mixture; 14] = {
         Random(2),
         Random(3),
         Shrink,
+        FollowAndRestart,
         Relay,
         Random(4),
         Handover,
         Replace,
         Random(5),
+        FollowAndRestart,
         Random(6),
     ]
 };
@@ -59,6 +65,7 @@ impl Mixture {
         let partition =
             |every: &str, shapes: &[&str]| json!({ "every": every, "lasts": ["1s", "4s"], "shapes": shapes });
         let restart = |every: &str| json!({ "every": every, "down": ["0ms", "100ms"] });
+        let losing_power = |every: &str| json!({ "every": every, "down": ["0ms", "100ms"], "unsynced": "none" });
         // Slow links widen the moments between an election and the first commit.
         let delay = json!({ "every": "1ms", "lasts": "16s", "by": ["0ms", "40ms"], "shapes": ["all"] });
         match self {
@@ -77,7 +84,7 @@ impl Mixture {
                 json!({ "pause": { "every": "1500ms", "lasts": ["1s", "8s"] }, "partition": partition("500ms", isolate) })
             }
             // What was acknowledged before its sync is lost.
-            Self::Random(4) => json!({ "power": { "every": "2s", "down": ["0ms", "100ms"], "unsynced": "none" } }),
+            Self::Random(4) => json!({ "power": losing_power("2s") }),
             // A node forgets its term or its vote while it is a part of a bare majority.
             Self::Random(5) => json!({ "kill": restart("1s"), "partition": partition("300ms", mixed), "delay": delay }),
             Self::Random(_) => json!({ "partition": partition("100ms", mixed), "delay": delay }),
@@ -85,8 +92,9 @@ impl Mixture {
             Self::Replace => json!({ "kill": restart("8s"), "partition": partition("8s", isolate), "delay": delay }),
             Self::Shrink => json!({ "kill": restart("8s"), "delay": delay }),
             // With slow links, the logs of the followers differ, and the first election often fails.
-            Self::Handover => json!({}),
+            Self::Handover | Self::Dense => json!({}),
             Self::Follow | Self::Relay | Self::ShrinkIsolated => json!({ "delay": delay }),
+            Self::FollowAndRestart => json!({ "power": losing_power("1500ms"), "delay": delay }),
         }
     }
 }
@@ -106,11 +114,18 @@ impl Mixtures {
         let changes_members = rehearsal.is_some_and(|it| it.replaced.is_some());
         let fits = |mixture: &Mixture| match mixture {
             Mixture::Random(_) => true,
-            Mixture::Follow | Mixture::Handover | Mixture::Relay => follows_leader,
+            Mixture::Dense => false,
+            Mixture::Follow | Mixture::FollowAndRestart | Mixture::Handover | Mixture::Relay => follows_leader,
             Mixture::Replace | Mixture::Shrink => changes_members,
             Mixture::ShrinkIsolated => follows_leader && changes_members,
         };
-        Self { turns: TURNS.into_iter().filter(fits).collect(), follows_leader }
+        let mut turns: Vec<Mixture> = TURNS.into_iter().filter(fits).collect();
+        if let Some(rehearsal) = rehearsal.filter(|it| it.transactions.is_some()) {
+            // A single server has few kinds of fault, so half of its seeds are dense.
+            let between = if rehearsal.cuts.is_empty() { 1 } else { 2 };
+            turns = turns.chunks(between).flat_map(|some| [some, &[Mixture::Dense]].concat()).collect();
+        }
+        Self { turns, follows_leader }
     }
 
     pub(super) fn of_seed(&self, Seed(seed): Seed) -> Mixture {
@@ -155,8 +170,8 @@ mod tests {
             first(&known),
             [Mixture::Random(0), Mixture::Follow, Mixture::Random(1), Mixture::Handover, Mixture::Follow]
         );
-        assert_eq!(Mixtures::of(Some(&known)).among_first(u64::MAX), 10);
+        assert_eq!(Mixtures::of(Some(&known)).among_first(u64::MAX), 11);
         known.replaced = Some("a".to_owned());
-        assert_eq!(Mixtures::of(Some(&known)).among_first(u64::MAX), 13);
+        assert_eq!(Mixtures::of(Some(&known)).among_first(u64::MAX), 14);
     }
 }

@@ -1,4 +1,4 @@
-//! Directs the steps of the rehearsal that wipe a server.
+//! Directs the steps of the rehearsal that remove or wipe a server.
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{Span, Time};
@@ -24,6 +24,7 @@ const HOW_TO_JOIN: &str = "if a wiped node needs another start line, put $REJOIN
 enum Stage {
     Waiting,
     Changing,
+    RemovingInVain(Time),
     Settling(Time),
     Examining,
     Recovering(Time),
@@ -84,6 +85,21 @@ impl ChangeRehearsal {
                 services.reboot(node, true, now, agenda);
                 self.stage = Stage::Settling(now + limit);
             }
+            Stage::Waiting if kind == StepKind::RemoveInVain => {
+                let servers = application.shared_settings().server_nodes(&application.layout).into_iter();
+                agenda.actions.push(Action::Cut(servers.flat_map(|it| isolation(application, it, false)).collect()));
+                let begun = membership.begin(&[node].into_iter().collect(), leader, agenda);
+                self.stage = Stage::RemovingInVain(if begun.is_ok() { now + limit } else { now });
+            }
+            Stage::RemovingInVain(_) if membership.has_removed(node) => {
+                let message = format!(
+                    "the command has exited with 0 for {name} while no node could reach another, so that cannot mean that \
+                     the removal is committed; let it fail on an error, as `curl -f` and `redis-cli -e` do"
+                );
+                agenda.mistake.get_or_insert(ScenarioError::new(format!("params.{}", Change::Remove.field()), message));
+                return;
+            }
+            Stage::RemovingInVain(until) if agenda.has_come(until) => return agenda.actions.push(Action::Finish),
             Stage::Waiting => {
                 membership.deadline = Some(now + limit);
                 let begun = membership.begin(&[node].into_iter().collect(), leader, agenda);
@@ -119,7 +135,7 @@ impl ChangeRehearsal {
                 let why = format!("the store did not recover after {name} was added; missing {missing}");
                 return Self::fail(Change::Add, &why, agenda);
             }
-            Stage::Settling(_) | Stage::Recovering(_) => return,
+            Stage::RemovingInVain(_) | Stage::Settling(_) | Stage::Recovering(_) => return,
         }
         agenda.wake(now);
     }

@@ -68,11 +68,15 @@ struct Server {
     due: Time,
     /// The last command that has failed, in words.
     failure: String,
+    /// The same for its exit after the last `add` that had succeeded.
+    failed_join: Option<String>,
     /// The value of `$REJOIN`.
     rejoin: Option<String>,
     added_at: Option<Time>,
     /// Whether it has rejoined since it was last wiped.
     has_rejoined: bool,
+    /// Whether it has answered a client since then, in any of its lives.
+    has_answered: bool,
     /// Whether it must not be removed. An addition that has timed out could take effect right after that.
     stays: bool,
     /// Whether a removal has timed out, so that it may still take effect after the server has rejoined.
@@ -178,7 +182,8 @@ impl Membership {
     fn choose(&self, node: NodeId, leader: Option<NodeId>, services: &Services) -> Option<NodeId> {
         let Server { attempts, state, .. } = self.servers[&node];
         let present = self.nodes(|server| matches!(server.state, State::Member | State::Leaving | State::Doubtful));
-        let running: Vec<NodeId> = present.iter().filter(|&it| services.is_running(it)).collect();
+        let mut running: Vec<NodeId> = present.iter().filter(|&it| services.is_running(it)).collect();
+        running.sort_by_key(|other| self.servers[other].state == State::Doubtful);
         let leader = self.first_asked.filter(|_| attempts == 0 && state == State::Leaving).or(leader);
         let turn = if leader.is_some() { attempts / 2 } else { attempts };
         let in_turn = running.get(turn % running.len().max(1)).copied();
@@ -209,6 +214,15 @@ impl Membership {
             self.is_abandoned = true;
             agenda.wake(agenda.now);
         }
+        if self.changing().is_empty() && agenda.healed.is_some() {
+            // A server that may have been removed need not pass its health check.
+            let is_checked = |&node: &NodeId| self.application.service(node).healthcheck.is_some();
+            for node in self.nodes(|server| server.state == State::Doubtful).iter().filter(is_checked) {
+                if services.is_running(node) {
+                    services.on_down(node, agenda.now, true);
+                }
+            }
+        }
         for node in self.changing().iter() {
             let (settings, now) = (Rc::clone(&self.application.service(node).settings), agenda.now);
             let is_listening = services.is_running(node) && services.ports.is_open(node, settings.port);
@@ -217,6 +231,7 @@ impl Membership {
                 State::Leaving => self.try_command((Change::Remove, node), asked, agenda),
                 State::Removed(at) if agenda.has_come(at) => {
                     self.server(node).enter(State::Wiped, now);
+                    self.server(node).has_answered = false;
                     self.tell_clients(node, Presence::Absent, agenda);
                     services.reboot(node, true, Time::MAX, agenda);
                 }
@@ -253,7 +268,8 @@ impl Membership {
 
     fn welcome(&mut self, node: NodeId, agenda: &mut Agenda) {
         self.server(node).enter(State::Member, agenda.now);
-        self.tell_clients(node, Presence::Member, agenda);
+        let presence = if self.servers[&node].may_be_removed { Presence::Doubtful } else { Presence::Member };
+        self.tell_clients(node, presence, agenda);
         if !std::mem::replace(&mut self.server(node).has_rejoined, true) {
             agenda.actions.push(Action::Report { node, name: NODE_REJOINED, event: LifecycleEvent::Rejoined });
         }
@@ -266,14 +282,19 @@ impl Membership {
         let (application, now) = (Rc::clone(&self.application), agenda.now);
         let server = self.server(node);
         agenda.wake(now);
+        // The start line would fall back to its default, which may found a new store.
+        let lacks_words = server.state != State::Leaving
+            && application.service(node).settings.names_rejoin()
+            && end.last_output.trim().is_empty();
         match (server.state, end.exit) {
             (State::Leaving, Some(Exit::Code(0))) => {
                 server.enter(State::Removed(now + RUNS_ON), now);
-                (server.has_rejoined, server.failure) = Default::default();
+                (server.has_rejoined, server.failure, server.failed_join) = Default::default();
                 agenda.actions.push(Action::Report { node, name: NODE_REMOVED, event: LifecycleEvent::Removed });
             }
-            (_, Some(Exit::Code(0))) => {
+            (_, Some(Exit::Code(0))) if !lacks_words => {
                 server.enter(State::Added, now);
+                server.failure = server.failed_join.take().unwrap_or_default();
                 server.rejoin = application.service(node).settings.names_rejoin().then(|| end.last_output.clone());
                 server.added_at = Some(now);
             }
@@ -294,6 +315,16 @@ impl Membership {
                 }
             }
         }
+    }
+
+    /// A server has answered a client for the first time since it was absent.
+    pub(super) fn on_answer(&mut self, node: NodeId) {
+        self.server(node).has_answered = true;
+    }
+
+    /// Whether the command that removes this server has succeeded.
+    pub(super) fn has_removed(&self, node: NodeId) -> bool {
+        matches!(self.servers[&node].state, State::Removed(_))
     }
 
     /// A machine has gone down, and its commands with it.
@@ -319,8 +350,10 @@ impl Membership {
             return false;
         };
         let (now, is_new) = (agenda.now, server.added_at.is_some_and(|at| agenda.now < at + JOINS_WITHIN));
-        let has_not_joined = server.state == State::Added || server.state == State::Member && is_new && !end.has_served;
-        let is_removed_late = server.state == State::Member && server.may_be_removed && end.exit == Exit::Code(0);
+        let has_not_joined = server.state == State::Added
+            || server.state == State::Member && is_new && !end.has_served && !server.has_answered;
+        let is_removed_late =
+            server.state == State::Member && server.may_be_removed && (end.exit == Exit::Code(0) || !has_not_joined);
         if is_removed_late {
             server.state = State::Doubtful;
         }
@@ -344,6 +377,7 @@ impl Membership {
         if has_not_joined {
             server.enter(State::Joining(now), now + PAUSE);
             server.failure = format!("after `add` had succeeded, {end}");
+            server.failed_join = Some(server.failure.clone());
             self.tell_clients(node, Presence::Absent, agenda);
         } else if is_removed_late {
             self.tell_clients(node, Presence::Doubtful, agenda);

@@ -89,6 +89,7 @@ impl Lifecycle {
             StoreEvent::Acknowledged(node) => {
                 return self.tell_leadership(self.agenda.now, |it, agenda| it.on_write(node, agenda));
             }
+            StoreEvent::Answered(node) => return self.membership.iter_mut().for_each(|it| it.on_answer(node)),
             // Who leads after the cut says nothing about a rule.
             StoreEvent::CutMayEnd => self.leadership = None,
             _ => {}

@@ -68,7 +68,9 @@ pub(super) struct StoreTest {
 
 impl StoreTest {
     pub(super) fn of(application: &Rc<Application>, plan: &FaultPlan, purpose: Purpose) -> Option<Box<Self>> {
-        application.shared_settings().store_requests()?;
+        if !application.shared_settings().tests_store() {
+            return None;
+        }
         let clients = application.services.iter().filter(|service| service.role == Role::Clients);
         let clients: Vec<NodeId> = clients.map(|service| service.node).collect();
         let entry = plan.timeline.iter().find(|entry| entry.id == REHEARSED_CUT);
@@ -184,7 +186,7 @@ impl StoreTest {
                 self.unrecognised.entry(outline.clone()).or_insert_with(|| (0, example.clone())).0 += 1;
             }
             StoreEvent::Lacks(node) => *self.behind.entry(*node).or_default() += 1,
-            StoreEvent::Acknowledged(_) | StoreEvent::IsAlone(_) => {}
+            StoreEvent::Acknowledged(_) | StoreEvent::Answered(_) | StoreEvent::IsAlone(_) => {}
         }
     }
 

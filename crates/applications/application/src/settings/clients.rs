@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use seedstorm_base::time::Span;
 use serde::{Deserialize, Serialize};
 
-use super::StoreRequests;
+use super::{SqlClient, StoreRequests};
 
 /// The protocol that clients use to send their operations to the servers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -41,13 +41,16 @@ pub enum ClientKind {
     /// The requests of your store, by HTTP, by the Redis protocol or as commands. This client learns the store's
     /// answers before the faults begin, and looks for the node that accepts writes.
     Requests(StoreRequests),
+    /// Transactions in SQL, which `transactions` under `workload` defines. Like `requests`, this client rehearses a
+    /// failover, and looks for the node that accepts writes.
+    Transactions(SqlClient),
 }
 
 impl ClientKind {
     /// Whether these clients have to get ready before the load and the faults begin.
     #[must_use]
-    pub fn needs_warm_up(&self) -> bool {
-        matches!(self, Self::Requests(_))
+    pub const fn needs_warm_up(&self) -> bool {
+        matches!(self, Self::Requests(_) | Self::Transactions(_))
     }
 }
 

@@ -66,6 +66,19 @@ impl MembershipCommands {
         }
     }
 
+    /// Checks that `remove` can tell apart servers with these ports.
+    ///
+    /// # Errors
+    /// It cannot.
+    pub fn check_names(&self, ports: &[u16]) -> Result<(), ParamError> {
+        let is_repeated = (1..ports.len()).any(|place| ports[..place].contains(&ports[place]));
+        if is_repeated && !self.remove.contains("{host}") && !self.remove.contains("{name}") {
+            let message = "several nodes have the same port, so the command must name the node by {host} or {name}";
+            return Err(ParamError::new(&format!("params.{}", Change::Remove.field()), message));
+        }
+        Ok(())
+    }
+
     /// Checks the placeholders.
     ///
     /// # Errors
@@ -89,6 +102,29 @@ impl Settings {
     #[must_use]
     pub fn names_rejoin(&self) -> bool {
         let mut lines = self.entrypoint.iter().chain([&self.command]);
-        lines.any(|line| line.replace("${", "$").contains(&format!("${REJOIN}")))
+        let ends_name = |rest: &str| !rest.starts_with(|next: char| next.is_ascii_alphanumeric() || next == '_');
+        lines.any(|line| line.replace("${", "$").split(&format!("${REJOIN}")).skip(1).any(ends_name))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_whole_name_of_the_variable_counts() {
+        let names = |line: &str| Settings { command: line.to_owned(), ..Settings::default() }.names_rejoin();
+        assert_eq!(
+            ["db $REJOIN", "db ${REJOIN:---new}", "db $REJOIN_DELAY", "db REJOIN"].map(names),
+            [true, true, false, false]
+        );
+    }
+
+    #[test]
+    fn a_port_names_a_server_only_if_no_other_has_it() {
+        let commands = |remove: &str| MembershipCommands { remove: remove.to_owned(), add: "true".to_owned() };
+        assert!(commands("ctl remove {port}").check_names(&[7000, 7001]).is_ok());
+        assert!(commands("ctl remove {port}").check_names(&[7000, 7000]).is_err());
+        assert!(commands("ctl remove {host}:{port}").check_names(&[7000, 7000]).is_ok());
     }
 }

@@ -79,6 +79,17 @@ impl RequestKind {
     }
 }
 
+/// Whether a request is a statement of SQL. A command of the Redis protocol may begin with the same word.
+fn is_sql(request: &str) -> bool {
+    let request = request.to_ascii_lowercase();
+    match request.split_whitespace().collect::<Vec<_>>()[..] {
+        ["insert" | "merge" | "replace" | "upsert", ref rest @ ..] => rest.contains(&"into"),
+        ["select", ref rest @ ..] => rest.contains(&"from"),
+        ["update", _, "set", ..] => true,
+        _ => false,
+    }
+}
+
 /// The words that run a command line. One that uses more of the shell than its quotes is given to `sh -c`.
 #[must_use]
 pub fn command_words(line: &str) -> Vec<String> {
@@ -120,6 +131,13 @@ impl StoreRequests {
                 _ => (&["{key}", "{old}", "{new}"], "PUT /kv/{key}?if={old} {new}"),
             };
             let kind = RequestKind::of(request);
+            if is_sql(request) {
+                return error(
+                    "this is SQL; use `--sql postgres` or `--sql mysql` in place of --put and --get (in a scenario, the \
+                     client `transactions`)"
+                        .to_owned(),
+                );
+            }
             if let Some(absent) = needed.iter().find(|name| !request.contains(**name)) {
                 return error(format!("the request lacks {absent}; write one such as '{example}'"));
             }
@@ -227,6 +245,8 @@ mod tests {
     fn a_wrong_request_is_named_with_its_remedy() {
         for (put, get, field, why) in [
             ("PUT /{key}", "GET /{key}", "put", "lacks {value}"),
+            ("INSERT INTO kv VALUES ('{key}', '{value}')", "GET {key}", "put", "--sql"),
+            ("INSERT {key} {value}", "select v from kv where k = '{key}'", "get", "--sql"),
             ("PUT /{key} {value}", "GET /", "get", "lacks {key}"),
             ("PUT /{key} {value}", "GET /{key}/{value}", "get", "has no {value}"),
             ("PUT http://db/{key} {value}", "GET /{key}", "put", "leave out the scheme"),

@@ -34,6 +34,11 @@ pub enum Status {
         /// Whether it is an error.
         is_error: bool,
     },
+    /// The result of a statement of SQL.
+    Sql {
+        /// Whether it is an error.
+        is_error: bool,
+    },
     /// How a command has ended.
     Command(Exit),
 }
@@ -42,7 +47,13 @@ impl Status {
     /// Whether it reports no error.
     #[must_use]
     pub fn is_success(self) -> bool {
-        matches!(self, Self::Http(200..400) | Self::Redis { is_error: false } | Self::Command(Exit::Code(0)))
+        matches!(
+            self,
+            Self::Http(200..400)
+                | Self::Redis { is_error: false }
+                | Self::Sql { is_error: false }
+                | Self::Command(Exit::Code(0))
+        )
     }
 }
 
@@ -135,7 +146,7 @@ impl Answer {
     pub fn line(&self) -> String {
         let status = match self.status {
             Status::Http(code) => code.to_string(),
-            Status::Redis { is_error } => if is_error { "error" } else { "ok" }.to_owned(),
+            Status::Redis { is_error } | Status::Sql { is_error } => if is_error { "error" } else { "ok" }.to_owned(),
             Status::Command(Exit::Code(code)) => code.to_string(),
             Status::Command(Exit::Signal(number)) => (128 + number).to_string(),
         };

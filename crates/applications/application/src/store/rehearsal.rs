@@ -32,6 +32,16 @@ pub struct Survey {
     pub slowest: Span,
     /// Whether each server has kept several HTTP connections open, and has gone on serving.
     pub supports_keep_alive: bool,
+    /// What is known about the transactions of a database.
+    pub transactions: Option<TransactionSurvey>,
+}
+
+/// What a transaction on each server of a database has shown.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct TransactionSurvey {
+    /// The servers that have refused the isolation level, as a standby may, each with its error.
+    pub refusals: BTreeMap<String, String>,
 }
 
 /// What a run of the rehearsal does to a server.
@@ -41,6 +51,8 @@ pub enum StepKind {
     Cut,
     /// It is removed, wiped and added again.
     Replace,
+    /// Its removal is tried while no server reaches another, so that must fail.
+    RemoveInVain,
     /// It is cut off and wiped, to see whether its start line then founds a store of its own.
     Wipe,
 }
@@ -172,6 +184,9 @@ pub struct Rehearsal {
     /// Whether the store starts with one processor.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub supports_one_processor: bool,
+    /// As in the first [`Survey`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub transactions: Option<TransactionSurvey>,
 }
 
 impl Rehearsal {
@@ -182,6 +197,7 @@ impl Rehearsal {
         let mut rehearsal =
             Self { examples, writers, all_read, unconnected, refusal_of_large_value, slowest, ..Self::default() };
         rehearsal.loses_large_values = survey.loses_large_values;
+        rehearsal.transactions.clone_from(&survey.transactions);
         rehearsal.add(survey);
         rehearsal
     }

@@ -356,7 +356,7 @@ pub fn possible_causes(obstacles: &[String]) -> String {
 
 /// Whether this exit may show that a service is a job or a test.
 fn may_have_finished(service: &Service, end: &ProgramEnd, scenario: &Scenario) -> bool {
-    let serves_store = service.settings.store_requests().is_some() && service.settings.port != 0;
+    let serves_store = service.settings.tests_store() && service.settings.port != 0;
     end.exit == Exit::Code(0)
         && !serves_store
         && service.healthcheck.as_ref().is_none_or(|check| check.optional)

@@ -150,6 +150,10 @@ impl Rehearser<'_> {
             );
             return Err(ScenarioError::new(format!("params.{}", Change::Add.field()), message));
         }
+        // One of two servers may commit the removal of the other by itself, and so may a fixed primary.
+        if servers.len() > 2 && self.known.failover_time().is_some() {
+            self.step(Step { limit: SHORT_CUT[1], ..step(StepKind::RemoveInVain, server) })?.outcome?;
+        }
         self.known.replaced = Some(server.name.clone());
         let limit = SHORT_CUT[1] + self.known.failover_time().unwrap_or_default();
         for other in servers.iter().filter(|other| other.node != server.node && !other.settings.names_rejoin()) {

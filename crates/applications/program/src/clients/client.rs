@@ -6,6 +6,7 @@ mod line;
 mod location;
 mod mariadb;
 mod nats;
+mod passwords;
 mod postgres;
 mod redis;
 mod sql;
@@ -96,7 +97,9 @@ impl ClientConfig {
             ClientKind::Mariadb => sql::ask(&self.sql, mariadb::Session(&mut line), op).await,
             // Not every server of HTTP allows another request on a connection.
             ClientKind::Http(requests) => return http::ask(requests, values, &mut line, op).await,
-            ClientKind::Program(_) | ClientKind::Requests(_) => unreachable!("such clients have types of their own"),
+            ClientKind::Program(_) | ClientKind::Requests(_) | ClientKind::Transactions(_) => {
+                unreachable!("such clients have types of their own")
+            }
         };
         answer.inspect(|_| line.keep())
     }

@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use seedstorm_application::settings::StoreRequests;
 use seedstorm_application::settings::{Change, ClientKind, MembershipCommands, Servers, Settings, Sql};
 use seedstorm_application::spec::{Application, CLIENT_GROUP, GROUPS, Naming, PROTOCOL, Role, SERVER_GROUP, StartUp};
 use seedstorm_application::store::{FOLLOWERS, LEADER};
@@ -19,6 +20,7 @@ use seedstorm_model::process::{ClusterLayout, Group, Voters};
 use seedstorm_model::property::ClusterView;
 use seedstorm_model::protocol::{HealedTiming, OwnFact, ParamError, Protocol, Setup};
 use seedstorm_model::workload::Scripted;
+use seedstorm_operations::Isolation;
 use seedstorm_operations::{Durable, Judgement, Linearizable, Params, Promise, Requests, ValidHistory};
 
 use crate::clients::script::Script;
@@ -56,6 +58,7 @@ impl Protocol for AnyProgram {
         Recovery,
         Durable,
         PromisedFailover,
+        Isolation,
     );
     type Workload = Requests;
     type Params = Settings;
@@ -172,8 +175,13 @@ impl Protocol for AnyProgram {
             let message = r#"custom operations need your own client: write "client": { "program": "…" } under params"#;
             return Err(ParamError::new("operations", message));
         }
+        if workload.clients > 0 && workload.transactions.is_some() != config.settings.sql_client().is_some() {
+            let message =
+                r#"this setting and the client "transactions" need each other; `cluster --sql --print` writes both"#;
+            return Err(ParamError::new("transactions", message));
+        }
         config.workload = Rc::new(workload.clone());
-        if workload.promise == Some(Promise::Durable) && config.settings.store_requests().is_some() {
+        if workload.promise == Some(Promise::Durable) && config.settings.tests_store() {
             config.judgement = config.judgement.clone().with_reads_of_any_server();
         }
         Ok(())
@@ -181,7 +189,7 @@ impl Protocol for AnyProgram {
 
     fn adopt_script(config: &mut Config, script: &[Scripted]) -> bool {
         config.script = Script::new(script);
-        config.settings.store_requests().is_none()
+        !config.settings.tests_store()
     }
 
     /// The clients, and a majority of each other group. An application is never cut apart. A store cannot be
@@ -199,7 +207,7 @@ impl Protocol for AnyProgram {
         let layout = &config.layout;
         let servers = config.settings.server_nodes(layout);
         let healed_servers = servers.iter().filter(|&&server| candidates.contains(server)).count();
-        if config.settings.store_requests().is_some() && healed_servers * 2 <= servers.len() {
+        if config.settings.tests_store() && healed_servers * 2 <= servers.len() {
             return None;
         }
         let clients = &layout.groups()[CLIENT_GROUP].members;
@@ -215,13 +223,13 @@ impl Protocol for AnyProgram {
     }
 }
 
-/// Checks the settings of the client `requests`.
+/// Checks the settings of the clients of a store.
 fn check_store(settings: &Settings, layout: &ClusterLayout) -> Result<(), ParamError> {
-    let Some(requests) = settings.store_requests() else {
+    if !settings.tests_store() {
         let stated = settings.failover.map(|_| "failover").or(settings.membership.as_ref().map(|_| "membership"));
-        let message = "this applies only to the client `requests`; remove this setting";
+        let message = "this applies only to the clients `requests` and `transactions`; remove this setting";
         return stated.map_or(Ok(()), |field| Err(ParamError::new(field, message)));
-    };
+    }
     if settings.membership.is_some() && settings.server_nodes(layout).len() < 2 {
         return Err(ParamError::new(
             Change::Remove.field(),
@@ -229,7 +237,7 @@ fn check_store(settings: &Settings, layout: &ClusterLayout) -> Result<(), ParamE
         ));
     }
     settings.membership.iter().try_for_each(MembershipCommands::check)?;
-    requests.check()
+    settings.store_requests().map_or(Ok(()), StoreRequests::check)
 }
 
 fn check_groups(settings: &Settings, layout: &ClusterLayout) -> Result<(), ParamError> {
@@ -270,7 +278,9 @@ fn check_ports(application: &Application) -> Result<(), ParamError> {
     if needs_ports && settings.server_nodes(layout).iter().any(|&node| application.service(node).settings.port == 0) {
         return Err(ParamError::new("params.port", "set the port that clients connect to, such as 6379"));
     }
-    Ok(())
+    let ports =
+        || Vec::from_iter(settings.server_nodes(layout).iter().map(|&node| application.service(node).settings.port));
+    settings.membership.iter().try_for_each(|commands| commands.check_names(&ports()))
 }
 
 /// The programs of the first server and of the clients, also under the settings of single nodes and of upgrades.

@@ -97,7 +97,7 @@ impl ProgramRunner {
         {
             apply_grace_periods(&mut plan, &application);
         }
-        if stored::read(&scenario.params)?.store_requests().is_some() {
+        if stored::read(&scenario.params)?.tests_store() {
             cluster_faults::correct_partitions(&mut plan, scenario, &Application::of(scenario)?);
         }
         if let Some(times) = times {

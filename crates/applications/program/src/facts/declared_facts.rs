@@ -19,7 +19,7 @@ pub(crate) fn kinds(settings: &Settings) -> Vec<OwnFact> {
     if matches!(settings.client, ClientKind::Program(_)) {
         others.push(CLIENT_ENDED.to_owned());
     }
-    if settings.store_requests().is_some() {
+    if settings.tests_store() {
         others.extend(store::FACTS.map(str::to_owned));
     }
     let declared = settings.facts.keys().chain(settings.status.keys());

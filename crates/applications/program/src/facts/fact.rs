@@ -108,6 +108,7 @@ impl NodeFact {
                     StoreEvent::Unrecognised { .. } => "UnrecognisedAnswer",
                     StoreEvent::Lacks(_) => "LacksWrite",
                     StoreEvent::Acknowledged(_) => "Acknowledged",
+                    StoreEvent::Answered(_) => "Answered",
                 };
                 (name, Vec::new())
             }

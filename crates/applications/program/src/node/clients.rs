@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use seedstorm_application::event::Order;
 use seedstorm_application::secrets::Secrets;
-use seedstorm_application::settings::ClientKind;
+use seedstorm_application::settings::{ClientKind, StoreRequests};
 use seedstorm_base::ids::OpId;
 use seedstorm_base::rng::{RngKey, Seed};
 use seedstorm_kv::kv::Reply;
@@ -16,7 +16,7 @@ use seedstorm_model::process::os::Strike;
 
 use super::boot_cache::Cause;
 use super::{Config, Node, Role, Timer, invalid};
-use crate::clients::client::store::{Processes, StoreClients, Transport};
+use crate::clients::client::store::{Connector, Processes, StoreClients, Transport};
 use crate::clients::client::{BuiltInClients, Network};
 use crate::clients::programs::ClientPrograms;
 use crate::clients::records::Records;
@@ -34,7 +34,8 @@ pub(super) fn boot(disk: &Files, io: &mut Io<'_, Node>) -> Role {
     let placement = &Placement { node, layout, moves: io.conditions().moves };
     let program = programs::of_clients(settings, placement).unwrap_or_else(|why| invalid(why));
     let commands = programs::of_requests(settings, placement).unwrap_or_else(|why| invalid(why));
-    let store = |requests, transport| StoreClients::new(requests, transport, cluster, node, settings, workload);
+    let store =
+        |requests: &StoreRequests, transport| StoreClients::new(requests, transport, cluster, node, settings, workload);
     match (&settings.client, program) {
         (_, Some(program)) => on_machine(program, disk, io, ClientPrograms::default()),
         (ClientKind::Requests(requests), _) if !commands.is_empty() => {
@@ -42,6 +43,10 @@ pub(super) fn boot(disk: &Files, io: &mut Io<'_, Node>) -> Role {
             on_machine(program, disk, io, store(requests, Transport::Commands(processes)))
         }
         (ClientKind::Requests(requests), _) => on_sockets(io, |network| store(requests, Transport::Sockets(network))),
+        (ClientKind::Transactions(client), _) => on_sockets(io, |network| {
+            let connector = Connector::new(network, Secrets::of(settings).reveal_in(client));
+            store(&client.requests(), Transport::Sql(Box::new(connector)))
+        }),
         _ => on_sockets(io, |network| BuiltInClients::new(network, cluster, settings, script)),
     }
 }

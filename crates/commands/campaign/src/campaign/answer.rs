@@ -3,6 +3,7 @@
 //! Its texts are not laid out yet, so that `merge` can print them at any width, and as HTML, JUnit or Markdown.
 
 use seedstorm_base::time::Time;
+use seedstorm_history::checker::AnomalyView;
 use seedstorm_model::failure::FailureCause;
 use seedstorm_model::property::Evidence;
 use seedstorm_model::race::RaceView;
@@ -37,6 +38,9 @@ pub struct Answer {
     /// The two requests, if the failure is their race. The passing run is then a serial order.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub race: Option<RaceView>,
+    /// The transactions, if the failure is their anomaly. The differences are then their statements.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub anomaly: Option<AnomalyView>,
 }
 
 /// What a failure needs.

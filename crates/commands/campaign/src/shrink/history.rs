@@ -10,6 +10,7 @@ use seedstorm_base::ids::{ClientId, OpId};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_history::{Event, Kind, Value};
 use seedstorm_kernel::sim::Failure;
+use seedstorm_model::anomaly::Anomaly;
 
 /// An operation that takes this long delays the next one of its client noticeably.
 const SLOW: Span = Span::ms(100);
@@ -79,7 +80,9 @@ pub(super) fn read(events: &[Event], clients: u32, omit: &[OpId]) -> Option<Vec<
 /// The indices of the operations whose ids occur in the evidence, as its subject or as a value that they wrote.
 pub(super) fn named(sent: &[Sent], failure: &Failure) -> Vec<usize> {
     let is_separator = |char: char| !char.is_alphanumeric() && char != '#';
-    let words: BTreeSet<&str> = failure.evidence.details().flat_map(|(_, text)| text.split(is_separator)).collect();
+    let transactions = Anomaly::of(&failure.evidence).map(|anomaly| anomaly.operations).unwrap_or_default();
+    let words = failure.evidence.details().flat_map(|(_, text)| text.split(is_separator));
+    let words: BTreeSet<&str> = words.chain(transactions.iter().map(|run| run.id.as_str())).collect();
     (0..sent.len()).filter(|&index| words.contains(sent[index].id.to_string().as_str())).collect()
 }
 

@@ -66,9 +66,10 @@ pub(crate) struct Args {
     /// How to order the events [default: by index if they have one, otherwise by time, otherwise by line]
     #[arg(long, value_name = "BY")]
     order: Option<OrderArg>,
-    /// Consistency model to check. For transactions: read-uncommitted, read-committed, snapshot-isolation, serializable
-    /// or strict-serializable. For registers: causal, sequential or linearizable. "strongest" reports the strongest
-    /// model that holds
+    /// Consistency model to check. For transactions: read-uncommitted, read-committed, snapshot-isolation,
+    /// serializable or strict-serializable, and Elle's repeatable-read, strong-LEVEL and strong-session-LEVEL. For
+    /// registers: causal, sequential or linearizable. "strongest" reports the strongest model that holds, without those
+    /// of Elle
     #[arg(long, value_name = "LEVEL")]
     level: Option<Question>,
     /// Meaning of a failed operation [default: "observed" for logs of early Jepsen, otherwise "not-happened"]

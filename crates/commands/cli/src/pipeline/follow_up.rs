@@ -12,7 +12,9 @@ use seedstorm_campaign::shrink::{self, ShrinkBudget};
 use seedstorm_kernel::panics::{CaughtPanic, catch_panic};
 use seedstorm_kernel::scenario::Reproducer;
 use seedstorm_kernel::sim::Outcome;
+use seedstorm_model::anomaly::Anomaly;
 use seedstorm_model::conflict::Conflict;
+use seedstorm_model::property::Evidence;
 
 use super::budget::Share;
 use super::case::{Case, Pipeline};
@@ -82,7 +84,7 @@ impl Pipeline<'_> {
 
     /// Whether the explanation of a case has requests and logs.
     fn needs_recording(&self, case: &Case) -> bool {
-        self.files.has_reports || case.reproducer.verdict.iter().any(|it| Conflict::of(&it.evidence).is_some())
+        self.files.has_reports || case.reproducer.verdict.iter().any(|it| has_operations(&it.evidence))
     }
 
     /// Replaces the reproducer of a case with a run that ends soon after the violation, if that run has it too.
@@ -163,7 +165,7 @@ impl Pipeline<'_> {
         let (request, stop) = (self.request(case), self.budget.final_flag());
         if !self.files.has_reports && !request.runner.capabilities().has_requests_and_logs {
             case.kept.explanation = request.explain(outcome, stop);
-        } else if !self.files.has_reports && outcome.violation.iter().any(|it| Conflict::of(&it.evidence).is_some()) {
+        } else if !self.files.has_reports && outcome.violation.iter().any(|it| has_operations(&it.evidence)) {
             let options = DiagnosisRequest { is_single_run: true, ..DiagnosisRequest::default() };
             let record = || Recording::of(&request, outcome, (comparison.diagnoser, options), stop);
             match recording.map_or_else(record, |recording| Ok(Some(recording)))? {
@@ -277,4 +279,9 @@ pub fn unless_cancelled(result: Result<(), CliError>) -> Result<(), CliError> {
 
 pub(super) fn panicked_at_start(seed: Seed, panic: &CaughtPanic) -> CliError {
     CliError::input(format!("seed {seed} panics before its first event: {}", panic.evidence()))
+}
+
+/// Whether evidence names operations of clients, whose servers only a recording has.
+fn has_operations(evidence: &Evidence) -> bool {
+    Conflict::of(evidence).is_some() || Anomaly::of(evidence).is_some()
 }

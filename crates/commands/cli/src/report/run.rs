@@ -1,6 +1,7 @@
 //! Reports of a single run: its configuration, its results, its verdict, and the HTML page.
 
 pub mod abridged;
+pub mod anomaly;
 pub mod answer_page;
 pub(crate) mod brief;
 pub mod chance_chart;

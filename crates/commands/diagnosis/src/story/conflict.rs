@@ -34,7 +34,7 @@ impl Telling<'_> {
     }
 
     /// The faults at the time of the conflict, one in each line.
-    fn concurrent_faults(&self) -> String {
+    pub(super) fn concurrent_faults(&self) -> String {
         let all = &self.story.concurrent_faults;
         let mut lines: Vec<String> = all.iter().take(self.extent.faults).map(|&it| self.concurrent_fault(it)).collect();
         match all.len() - lines.len() {

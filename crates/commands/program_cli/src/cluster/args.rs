@@ -16,10 +16,13 @@ use seedstorm_cli::options::gate_options::GateOptions;
 /// the Redis protocol. Anything else is a command, in which {port} and {host} name a node. seedstorm learns the answers
 /// in the rehearsal.
 ///
+/// With --sql, clients run transactions that read lists and append to them, in a table of their own. No committed
+/// transaction may be lost, and all must have the promised isolation level. One server is enough for that.
+///
 /// Lines and requests can name the variables of the terminal and of `.env`. seedstorm stores no credential that it
 /// recognises; see `seedstorm guide secrets`.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_help = EXAMPLES, group = clap::ArgGroup::new("client").args(["put", "sql"]))]
 pub(crate) struct Args {
     /// A Procfile with a line such as `node0: ./store --port 7000` for each node, or a Compose file
     #[arg(value_name = "FILE", default_value = "Procfile")]
@@ -40,9 +43,16 @@ pub(crate) struct Args {
     /// The request that appends {value} to {key}. It shows writes that are applied twice, or lost before an overwrite
     #[arg(long, value_name = "REQUEST", requires = "put")]
     pub(super) append: Option<String>,
+    /// Test a database with transactions, in place of --put and --get: `postgres`, `mysql`, or a URL such as
+    /// postgres://USER:PASSWORD@/DATABASE. Without a password there, clients use that in PGPASSWORD or MYSQL_PWD
+    #[arg(long, value_name = "KIND|URL", conflicts_with_all = ["get", "cas", "append", "header", "password", "user", "acknowledged", "missing"])]
+    pub(super) sql: Option<String>,
+    /// The isolation level that the transactions of --sql ask for [default: serializable]
+    #[arg(long, value_name = "LEVEL", requires = "sql", conflicts_with = "put", value_parser = ["read-uncommitted", "read-committed", "repeatable-read", "serializable"])]
+    pub(super) isolation: Option<String>,
     /// A command that removes the node with {port} or {name} through the one with the port {leader}. It must exit with
     /// 0 only if that is committed, because the node then loses its disk
-    #[arg(long, value_name = "COMMAND", requires_all = ["put", "add"])]
+    #[arg(long, value_name = "COMMAND", requires_all = ["client", "add"])]
     pub(super) remove: Option<String>,
     /// The command that adds such a node again. If the node's start line names $REJOIN, that gets the last line of
     /// output
@@ -57,12 +67,14 @@ pub(crate) struct Args {
     /// The user to whom --password belongs
     #[arg(long, value_name = "NAME", requires = "password")]
     pub(super) user: Option<String>,
-    /// What the store promises. `durable` allows stale reads, and checks only that no acknowledged write is lost
-    #[arg(long, value_parser = ["linearizable", "durable"], default_value = "linearizable")]
-    pub(super) promise: String,
+    /// What the store promises: `linearizable`, the default, or `durable`, which allows stale reads and checks only that
+    /// no acknowledged write is lost. With --sql, it is a level of `history --level`, by default that of --isolation;
+    /// `repeatable-read` is checked as snapshot isolation
+    #[arg(long)]
+    pub(super) promise: Option<String>,
     /// The time within which the store promises to serve without any one node, such as 5s. `none` says that it does not
     /// fail over, which saves the wait for that and the warning
-    #[arg(long, value_name = "TIME|none", requires = "put")]
+    #[arg(long, value_name = "TIME|none", requires = "client")]
     pub(super) failover: Option<Failover>,
     /// The answers that acknowledge a write, if they cannot be learned. The expression matches the status, a space and
     /// the body, as in '^200 .*"ok": true'
@@ -101,5 +113,8 @@ const EXAMPLES: &str = r#"Examples:
   seedstorm cluster Procfile --ports 7000,7001,7002 \
     --put './ctl --port {port} put {key} {value}' --get './ctl --port {port} get {key}' \
     --remove './ctl --port {leader} remove {port}' --add './ctl --port {port} join {leader}'
+  seedstorm cluster Procfile --ports 5432,5433 --sql postgres
+  seedstorm cluster Procfile --ports 3306,3307,3308 --sql mysql \
+    --isolation repeatable-read --promise snapshot-isolation
 
-`seedstorm guide cluster` has a tutorial."#;
+`seedstorm guide cluster` has a tutorial, and `seedstorm guide databases` explains --sql."#;

@@ -124,22 +124,25 @@ fn command_with(args: &Args, cluster: &Cluster, ports: &[u16]) -> String {
     let mut words =
         vec!["cluster".to_owned(), quote(&args.file.to_string_lossy()), "--ports".to_owned(), listed(ports, ",")];
     let mut option = |name: &str, value: &str| words.extend([name.to_owned(), quote(cluster.inputs.conceal(value))]);
-    option("--put", args.put.as_deref().unwrap_or("PUT /kv/{key} {value}"));
-    option("--get", args.get.as_deref().unwrap_or("GET /kv/{key}"));
+    if let Some(client) = cluster.sql_client(args) {
+        option("--sql", &super::sql::url(&client));
+    } else {
+        option("--put", args.put.as_deref().unwrap_or("PUT /kv/{key} {value}"));
+        option("--get", args.get.as_deref().unwrap_or("GET /kv/{key}"));
+    }
+    args.isolation.iter().for_each(|level| option("--isolation", level));
     args.cas.iter().for_each(|cas| option("--cas", cas));
     args.append.iter().for_each(|append| option("--append", append));
     args.remove.iter().for_each(|remove| option("--remove", remove));
     args.add.iter().for_each(|add| option("--add", add));
     args.header.iter().for_each(|header| option("--header", header));
     args.user.iter().for_each(|user| option("--user", user));
-    args.password.iter().for_each(|password| option("--password", password));
+    args.password.iter().for_each(|password| option("--password", cluster.inputs.conceal_password(password)));
     args.setup.iter().for_each(|setup| option("--setup", setup));
     args.acknowledged.iter().for_each(|pattern| option("--acknowledged", pattern));
     args.missing.iter().for_each(|pattern| option("--missing", pattern));
     args.failover.into_iter().for_each(|failover| option("--failover", &String::from(failover)));
-    if args.promise == "durable" {
-        option("--promise", &args.promise);
-    }
+    args.promise.iter().for_each(|promise| option("--promise", promise));
     let flags = [
         (args.start_together, "--start-together"),
         (args.no_power_failures, "--no-power-failures"),
@@ -152,7 +155,7 @@ fn command_with(args: &Args, cluster: &Cluster, ports: &[u16]) -> String {
 
 /// The error for a command without ports or requests. It lists the ports, and has the command to use.
 pub(super) fn advise(trials: &Trials<'_, '_>, cluster: &Cluster) -> CliError {
-    const REQUESTS: &str = "with the requests of your store in place of these examples";
+    const REQUESTS: &str = "with the requests of your store, or --sql, in place of these examples";
     let args = trials.args;
     if !args.ports.is_empty() {
         return CliError::input(format!(
@@ -172,7 +175,7 @@ pub(super) fn advise(trials: &Trials<'_, '_>, cluster: &Cluster) -> CliError {
     let column = |nth: usize| open.iter().filter_map(|ports| ports.get(nth).copied()).collect::<Vec<u16>>();
     let works = |&nth: &usize| {
         let cluster = cluster.with_ports(|place, _| open[place].get(nth).copied());
-        args.put.is_some() && cluster.has_ports() && trials.run(&cluster).is_ok()
+        args.has_client() && cluster.has_ports() && trials.run(&cluster).is_ok()
     };
     let advice = match (0..MOST_TRIED).find(works) {
         Some(nth) => {
@@ -183,7 +186,7 @@ pub(super) fn advise(trials: &Trials<'_, '_>, cluster: &Cluster) -> CliError {
         }
         None if column(0).is_empty() => "check the start lines, and whether the store needs --setup".to_owned(),
         None => {
-            let how = if args.put.is_some() { "which shows why no put could be read back" } else { REQUESTS };
+            let how = if args.has_client() { "which shows why no put could be read back" } else { REQUESTS };
             format!(
                 "choose the port for clients of each node, and run a command like this, {how}:{LINE_BREAK}  {}",
                 command_with(args, &cluster, &column(0))

@@ -44,6 +44,12 @@ pub(super) fn harm(cut: &Cut) -> Option<String> {
     })
 }
 
+/// Names the servers of a database that have refused the isolation level.
+pub(super) fn refusals(rehearsal: &Rehearsal) -> Vec<String> {
+    let note = |(node, error)| format!("{node} gets no transactions while it refuses their isolation level: {error}");
+    rehearsal.transactions.iter().flat_map(|survey| &survey.refusals).map(note).collect()
+}
+
 /// A few lines about the answers of a store, and about what happens without each of its servers.
 pub(crate) fn notes(completed: &Scenario) -> Vec<String> {
     let Some(rehearsal) = of(completed) else { return Vec::new() };
@@ -53,8 +59,8 @@ pub(crate) fn notes(completed: &Scenario) -> Vec<String> {
     } else {
         format!("`{missing}`")
     };
-    let mut notes =
-        vec![format!("learned answers: a write gets `{write}`, a read `{read}`, and a missing key {missing}")];
+    let learned = format!("learned answers: a write gets `{write}`, a read `{read}`, and a missing key {missing}");
+    let mut notes = if rehearsal.transactions.is_some() { refusals(&rehearsal) } else { vec![learned] };
     let mut groups: Vec<(String, Vec<&str>)> = Vec::new();
     for cut in &rehearsal.cuts {
         match groups.iter_mut().find(|(known, _)| *known == outcome(cut)) {

@@ -26,7 +26,7 @@ pub(crate) fn limits(scenario: &ScenarioResults) -> Vec<Limit> {
     let lacks = |kinds: &[FaultKind]| {
         !scenario.tally.ledger.used().any(|counts| counts.took_effect > 0 && kinds.contains(&counts.kind))
     };
-    let mixtures = untried_mixtures(store, scenario).unwrap_or_default();
+    let (mixtures, has_requests) = (untried_mixtures(store, scenario).unwrap_or_default(), store.isolation.is_none());
     let untried = [
         (!checks_reads, "whether reads are stale"),
         (!unasked.is_empty(), &requests),
@@ -39,9 +39,10 @@ pub(crate) fn limits(scenario: &ScenarioResults) -> Vec<Limit> {
         (lacks(&[FaultKind::Damage]), "damaged disks"),
         (lacks(&[FaultKind::DiskFull]), "full disks"),
         (lacks(&[FaultKind::Drift, FaultKind::Jump]), "wrong clocks"),
-        (*checks_reads && !has_cas, "compare-and-set (--cas)"),
-        (*checks_reads && !store.has_append, "appends (--append)"),
-        (true, "other requests of the store"),
+        (has_requests && *checks_reads && !has_cas, "compare-and-set (--cas)"),
+        (has_requests && *checks_reads && !store.has_append, "appends (--append)"),
+        (has_requests, "other requests of the store"),
+        (!has_requests, "predicates, changes of the schema, other statements"),
     ];
     let untried: Vec<&str> = untried.into_iter().filter_map(|(is_untried, what)| is_untried.then_some(what)).collect();
     let mut limits: Vec<Limit> = warnings(store).into_iter().map(|text| Limit::warning("warning", text)).collect();
@@ -51,7 +52,10 @@ pub(crate) fn limits(scenario: &ScenarioResults) -> Vec<Limit> {
     limits.extend(refusal.map(|refusal| Limit::note("note", small_values(refusal))));
     let lacks_leader = store.rehearsal.as_ref().is_some_and(|it| it.leader.is_none() && !store.has_one_server);
     limits.extend(lacks_leader.then(|| Limit::note("note", "no leader was found, so no fault was aimed at one")));
-    limits.extend([Limit::note("not tried", untried.join(", ")), Limit::note("advice", SMALL_LOG)]);
+    limits
+        .extend(store.rehearsal.iter().flat_map(|it| super::rehearsal::refusals(it)).map(|it| Limit::note("note", it)));
+    limits.push(Limit::note("not tried", untried.join(", ")));
+    limits.extend(has_requests.then(|| Limit::note("advice", SMALL_LOG)));
     limits
 }
 
@@ -99,7 +103,7 @@ pub(crate) fn failovers(scenarios: &[ScenarioResults]) -> Option<String> {
     each.reduce(|one, other| format!("{one}, {other}"))
 }
 
-/// What a pass ends with: the failovers, the changes of membership, and the mixtures that no seed has had.
+/// What a pass ends with: the isolation level, the failovers, the changes of membership, and the untried mixtures.
 pub(crate) fn clauses(scenario: &ScenarioResults) -> String {
     let Some(store) = store_of(scenario).filter(|_| scenario.verdict() == CampaignVerdict::Holds) else {
         return String::new();
@@ -110,8 +114,11 @@ pub(crate) fn clauses(scenario: &ScenarioResults) -> String {
         Some(&count) => format!("{} removed and rejoined", plural(count, "node")),
         None => "no change of membership was completed".to_owned(),
     });
-    failovers(from_ref(scenario))
+    store
+        .isolation
+        .clone()
         .into_iter()
+        .chain(failovers(from_ref(scenario)))
         .chain(changes)
         .chain(untried)
         .flat_map(|clause| ["; ".to_owned(), clause])

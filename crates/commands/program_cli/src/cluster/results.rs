@@ -12,7 +12,7 @@ use seedstorm_campaign::campaign::sections::{Section, Sections};
 use seedstorm_campaign::campaign::tally::Tally;
 use seedstorm_campaign::campaign::{Coverage, Job};
 use seedstorm_kernel::scenario::{Document, Nodes};
-use seedstorm_operations::Promise;
+use seedstorm_operations::{IsolationPromise, Promise, TRANSACTION, TransactionParams};
 use serde::{Deserialize, Serialize};
 
 use super::rehearsal;
@@ -31,7 +31,10 @@ impl Section for StoreResults {
     /// The seeds of a store take turns among its faults, so a few cannot have all.
     fn correct_coverage(&self, tally: &Tally, coverage: &mut Coverage) {
         coverage.too_few.clear();
-        coverage.missing.extend(CoverageGap::of_store(tally));
+        let mut by_operation = tally.by_operation.clone();
+        // Reads alone would keep a database that commits nothing above the limit.
+        by_operation.retain(|name, _| self.store.isolation.is_none() || name == TRANSACTION);
+        coverage.missing.extend(CoverageGap::of_store(&Tally { by_operation, ..Tally::default() }));
         // With the promise `linearizable`, such a store fails.
         let unconnected = self.store.rehearsal.as_ref().and_then(|rehearsal| rehearsal.unconnected.clone());
         coverage.missing.extend(unconnected.map(|nodes| CoverageGap::Replication { nodes }));
@@ -43,7 +46,7 @@ impl Section for StoreResults {
     }
 }
 
-/// The test of a store by the client `requests`.
+/// The test of a store by the client `requests` or `transactions`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct StoreTest {
     /// Whether it checks that reads are not stale.
@@ -53,6 +56,9 @@ pub(crate) struct StoreTest {
     /// Whether it has one for appends.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_append: bool,
+    /// The isolation level that it checks, if it has transactions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) isolation: Option<String>,
     /// Whether its seeds take turns among the mixtures of the level `cluster`.
     pub(crate) has_mixtures: bool,
     /// The services to which clients send no requests.
@@ -86,9 +92,14 @@ impl StoreTest {
         }
         let scenario = document.resolve(Seed(0)).ok()?;
         let settings = stored::read(&scenario.params).ok()?;
-        let requests = settings.store_requests()?;
+        if !settings.tests_store() {
+            return None;
+        }
+        let requests = settings.store_requests();
         // If each seed draws its promise, some check reads.
         let promise = json::from_value::<Promise>(&document.value()["workload"]["promise"]).ok();
+        let isolation =
+            scenario.workload.get("transactions").and_then(|it| json::from_value::<TransactionParams>(it).ok());
         let unasked = match (&scenario.nodes, &settings.servers) {
             (Nodes::Groups(groups), Some(servers)) => groups
                 .keys()
@@ -100,8 +111,9 @@ impl StoreTest {
         let is_exempt = |kind: &str| settings.exempt.iter().any(|name| name == kind);
         Some(Self {
             checks_reads: promise != Some(Promise::Durable),
-            has_cas: requests.cas.is_some(),
-            has_append: requests.append.is_some(),
+            has_cas: requests.is_some_and(|requests| requests.cas.is_some()),
+            has_append: requests.is_some_and(|requests| requests.append.is_some()),
+            isolation: isolation.and_then(|it| it.promise.parse::<IsolationPromise>().ok()).map(|it| it.to_string()),
             has_mixtures: settings.fault_level == Some(FaultLevel::Cluster),
             unasked,
             has_one_server: scenario.nodes.layout(GROUPS).is_ok_and(|layout| settings.server_nodes(&layout).len() == 1),

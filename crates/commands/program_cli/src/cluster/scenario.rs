@@ -5,11 +5,12 @@ use std::path::Path;
 use std::sync::Arc;
 
 use seedstorm_application::secrets::Syntax;
-use seedstorm_application::settings::{MembershipCommands, RequestKind, StoreRequests, command_words};
+use seedstorm_application::settings::{MembershipCommands, RequestKind, SqlClient, StoreRequests, command_words};
 use seedstorm_application::spec::{COLD_START, PROTOCOL};
 use seedstorm_application::stored::project_path;
 use seedstorm_base::atomic_file::parent_directory;
-use seedstorm_base::json::to_value;
+use seedstorm_base::json::{self, to_value};
+use seedstorm_cli::terminal::error::CliError;
 use seedstorm_cli::terminal::shell::quote;
 use seedstorm_compose::{StoreInputs, Typed};
 use seedstorm_kernel::scenario::{Document, Origin, ScenarioError};
@@ -18,8 +19,9 @@ use serde_json::{Value, json};
 use super::args::Args;
 use super::host::{self, Commands};
 use super::nodes::{Cluster, Launch, Node};
+use super::sql::Database;
 use super::yaml::Yaml;
-use crate::project;
+use crate::project::{self, variables};
 
 /// How many operations a run has. A command costs a process for each request.
 const OPERATIONS: u32 = 480;
@@ -40,6 +42,7 @@ pub(super) fn option_of(path: &str) -> Option<&'static str> {
         ("requests.password", "--password"),
         ("requests.acknowledged", "--acknowledged"),
         ("requests.missing", "--missing"),
+        ("client.transactions", "--sql"),
         (".port", "--ports"),
     ];
     let is_setup = path.contains(".tests[");
@@ -85,6 +88,28 @@ impl Args {
         })
     }
 
+    /// The database of `--sql`.
+    pub(super) fn database(&self) -> Result<Option<Database>, CliError> {
+        let isolation = json::from_value(&json!(self.isolation)).unwrap_or_default();
+        let parse = |url: &String| Database::parse(url, isolation, &variables::environment());
+        self.sql.as_ref().map(parse).transpose().map_err(|why| CliError::input(format!("--sql: {why}")))
+    }
+
+    /// The same, once the options have been checked.
+    fn sql_client(&self) -> Option<SqlClient> {
+        Some(self.database().ok()??.client)
+    }
+
+    /// Whether the options say how clients use the store.
+    pub(super) const fn has_client(&self) -> bool {
+        self.put.is_some() || self.sql.is_some()
+    }
+
+    pub(super) fn promise(&self) -> &str {
+        let usual = if self.sql.is_some() { "serializable" } else { "linearizable" };
+        self.promise.as_deref().or(self.isolation.as_deref()).unwrap_or(usual)
+    }
+
     pub(super) fn membership(&self) -> Option<MembershipCommands> {
         Some(MembershipCommands { remove: self.remove.clone()?, add: self.add.clone()? })
     }
@@ -92,7 +117,12 @@ impl Args {
     /// The options that can have variables and credentials.
     pub(super) fn typed(&self) -> Vec<Typed> {
         let of_requests = if self.has_commands() { Syntax::Command } else { Syntax::Request };
+        let (user, password, database) =
+            self.sql_client().map(|it| (it.user, it.password, it.database)).unwrap_or_default();
         let options = [
+            ("--sql", password.as_slice(), Syntax::Password),
+            ("--sql", user.as_slice(), Syntax::Request),
+            ("--sql", database.as_slice(), Syntax::Request),
             ("--password", self.password.as_slice(), Syntax::Password),
             ("--user", self.user.as_slice(), Syntax::Request),
             ("--header", &self.header, Syntax::Header),
@@ -123,18 +153,29 @@ impl Args {
             .map(String::as_str)
     }
 
-    fn workload(&self, yaml: &mut Yaml) {
-        yaml.section(0, "workload");
-        yaml.entry(1, "promise", self.promise.as_str());
-        yaml.entry(1, "clients", 12);
-        yaml.entry(1, "ops", if self.has_commands() { OPERATIONS_BY_COMMANDS } else { OPERATIONS });
-        if self.promise != "durable" {
+    fn add_requests_of_workload(&self, yaml: &mut Yaml) {
+        if self.promise() != "durable" {
             yaml.entry(1, "keys", 4);
             yaml.entry(1, "appends", if self.append.is_some() { 4 } else { 0 });
             yaml.optional(1, "separate_appends", self.append.is_some().then_some(true));
             yaml.entry(1, "cas", if self.cas.is_some() { 2 } else { 0 });
         }
         yaml.entry(1, "value_bytes", json!({ "one_of": [8, 8, 1000] }));
+    }
+
+    fn workload(&self, yaml: &mut Yaml) {
+        yaml.section(0, "workload");
+        yaml.optional(1, "promise", self.sql.is_none().then(|| self.promise()));
+        yaml.entry(1, "clients", 12);
+        yaml.entry(1, "ops", if self.has_commands() { OPERATIONS_BY_COMMANDS } else { OPERATIONS });
+        if self.sql.is_some() {
+            yaml.entry(1, "keys", json!({ "one_of": [2, 4] }));
+            // Short-lived keys show the bugs that need an insert.
+            let appends = json!({ "one_of": [4, 4, 16] });
+            yaml.entry(1, "transactions", json!({ "promise": self.promise(), "appends_per_key": appends }));
+        } else {
+            self.add_requests_of_workload(yaml);
+        }
         yaml.entry(1, "attempts", 1);
         yaml.entry(1, "deadline", "1s");
         yaml.entry(1, "timeout", "5s");
@@ -154,32 +195,57 @@ impl Cluster {
         if self.has_ports() {
             args.workload(&mut yaml);
         }
-        // Timeouts that were chosen on localhost may allow for little more.
-        yaml.entry(0, "network", json!({ "latency": ["100us", "1ms"] }));
-        yaml.entry(0, "disk", json!({ "sync": ["1ms", "10ms"] }));
+        // Timeouts that were chosen on localhost may allow for little more. Transactions need less, so that many of them
+        // interleave, and because a database may sync a thousand files after a crash.
+        let [latency, sync] =
+            if args.sql.is_some() { [["20us", "100us"]; 2] } else { [["100us", "1ms"], ["1ms", "10ms"]] };
+        yaml.entry(0, "network", json!({ "latency": latency }));
+        yaml.entry(0, "disk", json!({ "sync": sync }));
         // A restart from a snapshot has clocks that are behind, and leases read them.
         yaml.entry(0, "boot", json!({ "snapshot_every": "0s" }));
         yaml.entry(0, "run_for", "16s");
         yaml.0
     }
 
+    /// The client of `--sql`, with a placeholder for its password.
+    pub(super) fn sql_client(&self, args: &Args) -> Option<SqlClient> {
+        let client = args.sql_client()?;
+        let concealed = |part: Option<String>| part.map(|text| self.inputs.conceal(&text).to_owned());
+        let [user, database] = [client.user, client.database].map(concealed);
+        let password = client.password.map(|text| self.inputs.conceal_password(&text).to_owned());
+        Some(SqlClient { user, password, database, ..client })
+    }
+
+    fn add_requests(&self, requests: StoreRequests, args: &Args, depth: usize, yaml: &mut Yaml) {
+        yaml.section(depth, "requests");
+        requests.all().for_each(|(field, request)| yaml.entry(depth + 1, field, self.inputs.conceal(request)));
+        yaml.optional(depth + 1, "headers", json!(headers(args.header.iter().map(|line| self.inputs.conceal(line)))));
+        yaml.optional(depth + 1, "user", args.user.as_deref().map(|user| self.inputs.conceal(user)));
+        yaml.optional(
+            depth + 1,
+            "password",
+            args.password.as_deref().map(|password| self.inputs.conceal_password(password)),
+        );
+        yaml.optional(depth + 1, "acknowledged", requests.acknowledged);
+        yaml.optional(depth + 1, "missing", requests.missing);
+    }
+
     /// Adds the settings of clients and faults.
     fn add_test(&self, args: &Args, depth: usize, yaml: &mut Yaml) {
         // A trial run that looks for the ports then gives them a minute to open, as it does without a setup.
         yaml.optional(depth, "wait_for_setup", (!self.has_ports() && !args.setup.is_empty()).then_some(true));
-        let Some(requests) = args.requests().filter(|_| self.has_ports()) else { return };
+        if !args.has_client() || !self.has_ports() {
+            return;
+        }
         let servers = self.nodes.iter().filter(|node| node.port.is_some());
         yaml.entry(depth, "servers", servers.map(|node| node.name.as_str()).collect::<Value>());
         // The clients find out when the store is ready.
         yaml.entry(depth, "wait_for_ports", json!([]));
         yaml.section(depth, "client");
-        yaml.section(depth + 1, "requests");
-        requests.all().for_each(|(field, request)| yaml.entry(depth + 2, field, self.inputs.conceal(request)));
-        yaml.optional(depth + 2, "headers", json!(headers(args.header.iter().map(|line| self.inputs.conceal(line)))));
-        yaml.optional(depth + 2, "user", args.user.as_deref().map(|user| self.inputs.conceal(user)));
-        yaml.optional(depth + 2, "password", args.password.as_deref().map(|password| self.inputs.conceal(password)));
-        yaml.optional(depth + 2, "acknowledged", requests.acknowledged);
-        yaml.optional(depth + 2, "missing", requests.missing);
+        if let Some(requests) = args.requests() {
+            self.add_requests(requests, args, depth + 1, yaml);
+        }
+        yaml.entries(depth + 1, "transactions", &to_value(&self.sql_client(args)));
         if let Some(commands) = args.membership() {
             yaml.section(depth, "membership");
             yaml.entry(depth + 1, "remove", command(self.inputs.conceal(&commands.remove)));

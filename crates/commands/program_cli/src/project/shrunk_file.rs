@@ -47,7 +47,7 @@ fn has_project(settings: &Settings) -> bool {
         settings.compose.as_ref().is_some_and(|origin| origin.suite.is_some())
     } else {
         // A cluster that was written for the command line has no file that states its clients.
-        let is_stored = settings.store_requests().is_none() || settings.compose.is_some();
+        let is_stored = !settings.tests_store() || settings.compose.is_some();
         settings.containers && settings.project_file.is_some() && is_stored
     }
 }

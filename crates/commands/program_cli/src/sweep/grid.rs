@@ -72,7 +72,7 @@ fn model(scenario: &Value) -> Option<Application> {
     let resolved = document.resolve(Seed(0)).ok()?;
     let application = Application::of(&resolved).ok().filter(|it| trial::is_needed(it, &resolved, scenario))?;
     let settings = application.shared_settings();
-    let is_cluster = (!settings.containers || settings.store_requests().is_some())
+    let is_cluster = (!settings.containers || settings.tests_store())
         && application.services.iter().any(|it| it.role == Role::Clients);
     (!is_cluster && settings.after_trial.is_none()).then_some(application)
 }

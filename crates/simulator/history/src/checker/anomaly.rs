@@ -21,6 +21,22 @@ pub struct Anomaly {
     pub who: Vec<usize>,
 }
 
+impl Anomaly {
+    /// Renames an anomaly whose edges of time only connect the transactions of one client.
+    pub(super) fn attribute_to_sessions(&mut self) {
+        const NAMES: [&str; 5] =
+            ["G0-process", "G1c-process", "G-single-process", "G-nonadjacent-process", "G2-item-process"];
+        let Some(stem) = self.name.strip_suffix("-realtime") else { return };
+        self.name = NAMES.into_iter().find(|name| name.strip_suffix("-process") == Some(stem)).unwrap_or(self.name);
+        for (edge, sentence) in self.edges.iter_mut().zip(&mut self.sentences) {
+            if edge.dependency == Dependency::Rt {
+                edge.dependency = Dependency::Process;
+                *sentence = edge.to_string();
+            }
+        }
+    }
+}
+
 /// The name of a transaction in messages.
 pub(super) fn name(place: usize) -> String {
     format!("T{}", place + 1)

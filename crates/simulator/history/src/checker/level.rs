@@ -6,11 +6,11 @@ use std::fmt;
 use super::list_append::ListAppendResult;
 use super::list_order::check_lists;
 use super::registers::check_registers;
-use super::{HistoryModel, Initial, Operation, name_in};
+use super::{Anomaly, HistoryModel, Initial, Operation, name_in};
 use crate::ReadError;
 use crate::linearizability::Limits;
 
-/// An isolation level; weaker ones first.
+/// An isolation level. Of the first five, weaker ones come first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Level {
     /// Transactions may read what others have not committed, but do not overwrite each other in a cycle.
@@ -24,29 +24,103 @@ pub enum Level {
     Serializable,
     /// That order contains each transaction that had ended before another began in this order.
     StrictSerializable,
+    /// Adya's PL-2.99. It differs from serializability only for predicates, which these histories do not have.
+    RepeatableRead,
+    /// Read uncommitted, in the order of each client's transactions.
+    StrongSessionReadUncommitted,
+    /// The same for read committed.
+    StrongSessionReadCommitted,
+    /// The same for snapshot isolation.
+    StrongSessionSnapshotIsolation,
+    /// The same for serializability.
+    StrongSessionSerializable,
+    /// Read uncommitted, in the order of real time.
+    StrongReadUncommitted,
+    /// The same for read committed.
+    StrongReadCommitted,
+    /// The same for snapshot isolation.
+    StrongSnapshotIsolation,
+}
+
+/// Which transactions that follow each other must take effect in that order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Precedence {
+    None,
+    /// Those of one client.
+    Session,
+    /// All.
+    RealTime,
 }
 
 impl Level {
-    /// All levels by name, weaker ones first.
-    pub const ALL: [(&'static str, Self); 5] = [
+    /// All levels by name.
+    pub const ALL: [(&'static str, Self); 13] = [
         ("read-uncommitted", Self::ReadUncommitted),
         ("read-committed", Self::ReadCommitted),
         ("snapshot-isolation", Self::SnapshotIsolation),
         ("serializable", Self::Serializable),
         ("strict-serializable", Self::StrictSerializable),
+        ("repeatable-read", Self::RepeatableRead),
+        ("strong-session-read-uncommitted", Self::StrongSessionReadUncommitted),
+        ("strong-session-read-committed", Self::StrongSessionReadCommitted),
+        ("strong-session-snapshot-isolation", Self::StrongSessionSnapshotIsolation),
+        ("strong-session-serializable", Self::StrongSessionSerializable),
+        ("strong-read-uncommitted", Self::StrongReadUncommitted),
+        ("strong-read-committed", Self::StrongReadCommitted),
+        ("strong-snapshot-isolation", Self::StrongSnapshotIsolation),
     ];
+
+    /// The one of the first four levels that it is without its [`Precedence`].
+    #[must_use]
+    pub const fn base(self) -> Self {
+        self.parts().0
+    }
+
+    /// Whether it orders the transactions of each client, but not all in real time.
+    #[must_use]
+    pub const fn is_of_sessions(self) -> bool {
+        matches!(self.precedence(), Precedence::Session)
+    }
+
+    pub(crate) const fn precedence(self) -> Precedence {
+        self.parts().1
+    }
+
+    const fn parts(self) -> (Self, Precedence) {
+        match self {
+            Self::ReadUncommitted | Self::ReadCommitted | Self::SnapshotIsolation | Self::Serializable => {
+                (self, Precedence::None)
+            }
+            Self::RepeatableRead => (Self::Serializable, Precedence::None),
+            Self::StrongSessionReadUncommitted => (Self::ReadUncommitted, Precedence::Session),
+            Self::StrongSessionReadCommitted => (Self::ReadCommitted, Precedence::Session),
+            Self::StrongSessionSnapshotIsolation => (Self::SnapshotIsolation, Precedence::Session),
+            Self::StrongSessionSerializable => (Self::Serializable, Precedence::Session),
+            Self::StrongReadUncommitted => (Self::ReadUncommitted, Precedence::RealTime),
+            Self::StrongReadCommitted => (Self::ReadCommitted, Precedence::RealTime),
+            Self::StrongSnapshotIsolation => (Self::SnapshotIsolation, Precedence::RealTime),
+            Self::StrictSerializable => (Self::Serializable, Precedence::RealTime),
+        }
+    }
+
+    /// As [`forbids`](Self::forbids), within a check. There, the order of a session is still called that of time.
+    pub(super) fn rejects(self, anomaly: &Anomaly) -> bool {
+        self.forbids(anomaly.name.trim_end_matches("-realtime"))
+    }
 
     /// Whether an anomaly of this name cannot occur at this level.
     #[must_use]
     pub fn forbids(self, anomaly: &str) -> bool {
-        let weakest = match anomaly {
+        let with = |suffix, precedence| Some((anomaly.strip_suffix(suffix)?, precedence));
+        let ordered = with("-realtime", Precedence::RealTime).or_else(|| with("-process", Precedence::Session));
+        let (name, precedence) = ordered.unwrap_or((anomaly, Precedence::None));
+        let weakest = match name {
             "G1a" | "G1b" | "G1c" => Self::ReadCommitted,
             "G-single" | "G-nonadjacent" | "lost-update" | "internal" | "no-snapshots" => Self::SnapshotIsolation,
             "G2-item" | "no-serial-order" => Self::Serializable,
-            name if name.ends_with("-realtime") => Self::StrictSerializable,
             _ => Self::ReadUncommitted,
         };
-        self >= weakest
+        self.base() >= weakest && self.precedence() >= precedence
     }
 }
 
@@ -91,11 +165,15 @@ impl Transactions<'_> {
     /// If an operation is no such transaction, or if two wrote the same.
     pub fn check(&mut self, level: Level) -> Result<TransactionCheck, ReadError> {
         let check = if self.model == HistoryModel::Registers { check_registers } else { check_lists };
-        check(self, level)
+        let mut check = check(self, level)?;
+        if level.precedence() == Precedence::Session {
+            check.result.anomalies.iter_mut().for_each(Anomaly::attribute_to_sessions);
+        }
+        Ok(check)
     }
 
-    /// The strongest level that they have, if they are at least read committed, with the anomalies that forbid the next
-    /// one.
+    /// The strongest of the first five levels that they have, if they are at least read committed, with the anomalies
+    /// that forbid the next one.
     ///
     /// # Errors
     /// As those of [`check`](Self::check).

@@ -13,7 +13,7 @@
 //! transaction read one of its elements: then it has committed, too. A failed transaction has not committed: if one of
 //! its elements is read, that is an aborted read. All conclusions are certain; nothing is concluded from an unknown
 //! outcome. At [read uncommitted](Level::ReadUncommitted), a read proves no commit, and may contain elements that are
-//! rolled back later. The order of real time matters only for [strict serializability](Level::StrictSerializable).
+//! rolled back later. The order of real time matters only for the strong and strict [levels](Level).
 
 mod rollback;
 
@@ -21,8 +21,9 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::anomaly::{Anomaly, anomaly_from_finding, name};
+use super::level::Precedence;
 use super::lost_update::lost_update;
-use super::ordering::order_of_time;
+use super::ordering::required_order;
 use super::{Level, Operation};
 use crate::serializability::{self, Transaction, TxnStatus, VersionOrder};
 use crate::{ReadError, Value};
@@ -164,7 +165,7 @@ struct Checker<'a> {
 }
 
 /// A list as text. Of a long list only the end is shown.
-fn list_text(list: &[Value]) -> String {
+pub(super) fn list_text(list: &[Value]) -> String {
     const MAX_SHOWN: usize = 8;
     let left_out = list.len().saturating_sub(MAX_SHOWN);
     let words: Vec<String> = list[left_out..].iter().map(ToString::to_string).collect();
@@ -185,17 +186,22 @@ pub fn list_append(operations: &[Operation]) -> Result<ListAppendResult, ReadErr
 /// # Errors
 /// As those of [`list_append`].
 pub fn list_append_at(operations: &[Operation], level: Level) -> Result<ListAppendResult, ReadError> {
-    let mut result = check_lists(operations, &[])?;
-    if level == Level::StrictSerializable && result.anomalies.is_empty() {
-        result = check_lists(operations, &order_of_time(operations))?;
+    let check = |earlier: &[[usize; 2]]| {
+        let mut result = check_lists(operations, earlier)?;
+        if level.base() == Level::ReadUncommitted && !result.anomalies.is_empty() {
+            rollback::allow_rollbacks(operations, earlier, &mut result)?;
+        }
+        if ![Level::Serializable, Level::RepeatableRead].contains(&level) && !result.anomalies.is_empty() {
+            result.anomalies.extend(lost_update(operations)?);
+        }
+        result.anomalies.retain(|anomaly| level.rejects(anomaly));
+        Ok(result)
+    };
+    // A cycle that needs no order of time is the stronger evidence.
+    let mut result = check(&[])?;
+    if level.precedence() != Precedence::None && result.anomalies.is_empty() {
+        result = check(&required_order(operations, level))?;
     }
-    if level == Level::ReadUncommitted && !result.anomalies.is_empty() {
-        rollback::allow_rollbacks(operations, &mut result)?;
-    }
-    if level != Level::Serializable && !result.anomalies.is_empty() {
-        result.anomalies.extend(lost_update(operations)?);
-    }
-    result.anomalies.retain(|anomaly| level.forbids(anomaly.name));
     Ok(result)
 }
 

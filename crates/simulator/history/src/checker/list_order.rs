@@ -17,10 +17,11 @@ pub(super) fn check_lists(all: &mut Transactions<'_>, level: Level) -> Result<Tr
     let mut check = TransactionCheck::from(list_append_at(&operations, level)?);
     check.result.anomalies.extend(lost);
     // Elements that no read contains have no known order, but their writers must not have overlapped.
-    let is_open = level == Level::SnapshotIsolation || wants_order && level > Level::ReadCommitted;
+    let has_snapshots = level.base() == Level::SnapshotIsolation;
+    let is_open = has_snapshots || wants_order && level.base() > Level::ReadCommitted;
     if check.result.anomalies.is_empty() && is_open {
         let (footprints, keys) = footprints(&operations)?;
-        check.result.is_whole &= level != Level::SnapshotIsolation;
+        check.result.is_whole &= !has_snapshots;
         check.add(find_order(&operations, footprints, level, &mut all.limits), &keys, level);
     }
     Ok(check)

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::anomaly::{Anomaly, name};
-use super::level::TransactionCheck;
+use super::level::{Precedence, TransactionCheck};
 use super::{Level, Operation};
 use crate::Value;
 use crate::linearizability::Limits;
@@ -34,7 +34,7 @@ pub(super) fn find_order(
         footprint.hint = [operation.invoked, operation.returned.unwrap_or(operation.invoked)];
         footprint.writes.retain(|_| is_needed);
     }
-    let has_snapshots = level == Level::SnapshotIsolation;
+    let has_snapshots = level.base() == Level::SnapshotIsolation;
     let mut search = |footprints: &[Footprint], earlier: &[[usize; 2]], is_stricter: bool| {
         let most = MAX_STRICTER_STEPS[0] + MAX_STRICTER_STEPS[1] * operations.len() as u64;
         let steps = if is_stricter { most.min(limits.steps / 3) } else { limits.steps };
@@ -45,13 +45,10 @@ pub(super) fn find_order(
         }
         Some(found).filter(|found| !is_stricter || matches!(found, Found::Order(_)))
     };
-    if let Some(found) = search(&footprints, &order_of_time(operations), level != Level::StrictSerializable) {
+    if let Some(found) = search(&footprints, &order_of_time(operations), level.precedence() != Precedence::RealTime) {
         return found;
     }
-    let mut sessions: BTreeMap<&Value, Vec<usize>> = BTreeMap::new();
-    for (place, operation) in operations.iter().enumerate().filter(|(_, operation)| operation.returned.is_some()) {
-        sessions.entry(&operation.process).or_default().push(place);
-    }
+    let sessions = sessions(operations);
     // If one client after the other is written down, they probably ran side by side.
     if sessions
         .values()
@@ -63,9 +60,8 @@ pub(super) fn find_order(
             places.iter().zip(hints).for_each(|(&place, hint)| footprints[place].hint = hint);
         }
     }
-    let in_sessions: Vec<[usize; 2]> =
-        sessions.values().flat_map(|places| places.windows(2)).map(|pair| [pair[0], pair[1]]).collect();
-    search(&footprints, &in_sessions, true).or_else(|| search(&footprints, &[], false)).unwrap_or(Found::Unknown)
+    let in_sessions = search(&footprints, &order_of_sessions(operations), level.precedence() == Precedence::None);
+    in_sessions.or_else(|| search(&footprints, &[], false)).unwrap_or(Found::Unknown)
 }
 
 impl TransactionCheck {
@@ -89,14 +85,40 @@ fn no_order(conflict: &Conflict, keys: &[&Value], level: Level) -> Anomaly {
         let [choices, all] = [plural(conflict.choices.len() as u64, "such pair"), conflict.who.len().to_string()];
         sentences.push(format!("{choices} and {all} transactions take part, of which the first are shown"));
     }
-    let name = match level {
-        Level::StrictSerializable => "no-serial-order-realtime",
-        Level::SnapshotIsolation => "no-snapshots",
-        _ => "no-serial-order",
+    let name = match (level.base(), level.precedence()) {
+        (Level::SnapshotIsolation, Precedence::None) => "no-snapshots",
+        (Level::SnapshotIsolation, Precedence::Session) => "no-snapshots-process",
+        (Level::SnapshotIsolation, Precedence::RealTime) => "no-snapshots-realtime",
+        (_, Precedence::None) => "no-serial-order",
+        (_, Precedence::Session) => "no-serial-order-process",
+        (_, Precedence::RealTime) => "no-serial-order-realtime",
     };
     let about = "in whichever order the writes took effect, these transactions depend on each other in a cycle";
     let who = conflict.who.iter().copied().take(MAX_SHOWN[1]).collect();
     Anomaly { name, about, sentences, edges: Vec::new(), who }
+}
+
+/// Pairs of transactions that must take effect in this order at a level.
+pub(super) fn required_order(operations: &[Operation], level: Level) -> Vec<[usize; 2]> {
+    match level.precedence() {
+        Precedence::None => Vec::new(),
+        Precedence::Session => order_of_sessions(operations),
+        Precedence::RealTime => order_of_time(operations),
+    }
+}
+
+/// The committed transactions of each client.
+fn sessions(operations: &[Operation]) -> BTreeMap<&Value, Vec<usize>> {
+    let mut sessions: BTreeMap<&Value, Vec<usize>> = BTreeMap::new();
+    for (place, operation) in operations.iter().enumerate().filter(|(_, operation)| operation.returned.is_some()) {
+        sessions.entry(&operation.process).or_default().push(place);
+    }
+    sessions
+}
+
+/// Pairs of those that follow each other.
+fn order_of_sessions(operations: &[Operation]) -> Vec<[usize; 2]> {
+    sessions(operations).values().flat_map(|places| places.windows(2)).map(|pair| [pair[0], pair[1]]).collect()
 }
 
 /// Pairs of transactions of which the first had ended when the second began. Pairs that follow from others are left

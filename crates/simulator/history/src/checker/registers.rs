@@ -11,7 +11,7 @@ use super::anomaly::{Anomaly, anomaly_from_finding, name};
 use super::interpret::parse_steps;
 use super::level::{TransactionCheck, Transactions};
 use super::list_append::ListAppendResult;
-use super::ordering::{find_order, order_of_time};
+use super::ordering::{find_order, required_order};
 use super::{Initial, Level, Operation, write_cycle};
 use crate::linearizability::Limits;
 use crate::linearizability::models::Micro;
@@ -308,11 +308,11 @@ pub(super) fn check_registers(all: &mut Transactions<'_>, level: Level) -> Resul
         is_whole &= is_known;
         orders.insert(key, order);
     }
-    let in_time = if level == Level::StrictSerializable { order_of_time(operations) } else { Vec::new() };
+    let in_time = required_order(operations, level);
     let analysis = serializability::check_in_time(&transactions, &orders, &in_time);
     let mut anomalies = anomalies.0;
     anomalies.extend(analysis.findings.into_iter().map(anomaly_from_finding));
-    anomalies.retain(|anomaly| level.forbids(anomaly.name));
+    anomalies.retain(|anomaly| level.rejects(anomaly));
     if anomalies.is_empty() {
         let writer = |reader, key: &Value, value: &Value| match accesses.source(reader, key, value) {
             Source::Written(by) => Some(by),
@@ -324,9 +324,9 @@ pub(super) fn check_registers(all: &mut Transactions<'_>, level: Level) -> Resul
     let keys: Vec<&Value> = keys.into_iter().collect();
     let (appends, reads) = (accesses.writers.len(), accesses.reads);
     // Without cycles between writers and readers, some order of the versions fits to all of them.
-    let is_whole = is_whole && analysis.is_whole || level <= Level::ReadCommitted;
+    let is_whole = is_whole && analysis.is_whole || level.base() <= Level::ReadCommitted;
     let mut check = TransactionCheck::from(ListAppendResult { anomalies, is_whole, keys: keys.len(), appends, reads });
-    if check.result.anomalies.is_empty() && level > Level::ReadCommitted && (wants_order || !is_whole) {
+    if check.result.anomalies.is_empty() && level.base() > Level::ReadCommitted && (wants_order || !is_whole) {
         check.add(accesses.order(&keys, &mut all.limits), &keys, level);
     }
     Ok(check)

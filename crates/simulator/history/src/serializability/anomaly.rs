@@ -78,6 +78,8 @@ pub enum Dependency {
     Rw,
     /// The first had ended when the second began.
     Rt,
+    /// The same, and both are of one client.
+    Process,
 }
 
 /// Why one transaction comes before another, as text for messages.
@@ -106,6 +108,7 @@ impl fmt::Display for Edge {
         let [before, after] = [&self.before, &self.after].map(|version| version.as_deref().unwrap_or_default());
         match (self.dependency, &self.before) {
             (Dependency::Rt, _) => write!(f, "{to} began after {from} had ended (rt)"),
+            (Dependency::Process, _) => write!(f, "the client of {from} began {to} after that had ended (process)"),
             (Dependency::Ww, _) => {
                 write!(f, "{to} wrote version {after} of {object} over {before}, which {from} had written (ww)")
             }

@@ -7,6 +7,7 @@ use std::rc::Rc;
 use serde::{Deserialize, Serialize};
 
 use super::{NodeId, Time};
+use crate::anomaly::Statement;
 use crate::conflict::Access;
 
 /// Something that a node has done at an instant.
@@ -81,6 +82,13 @@ pub enum NodeEvent {
         operation: String,
         /// The operation in words.
         access: Access,
+    },
+    /// One of its clients has got the result of a statement, or has given it up.
+    Statement {
+        /// The id of the operation.
+        operation: String,
+        /// The statement.
+        statement: Statement,
     },
     /// One of its clients has chosen the server for an operation.
     ServerChosen {

@@ -1,6 +1,7 @@
 //! Selects the lines about a wrong result of a store: the operations that are impossible together, and the faults at
 //! that time. The other operations of a random workload explain nothing, so they are left out.
 
+use seedstorm_base::time::Time;
 use seedstorm_model::conflict::{Conflict, Reason, Step};
 
 use super::{ASIDE, MOST_OF_A_KIND, Selection};
@@ -9,13 +10,12 @@ use crate::difference::{Difference, StoryLine};
 use crate::entry::{Entry, Kind};
 
 impl Selection<'_> {
-    /// The faults that were in effect at some time during the conflict. Those that are blamed come first, then those
-    /// that lasted until the wrong result, and among equals the latest.
-    pub(super) fn faults_during(&self, conflict: &Conflict) -> Vec<usize> {
-        let [began, ended] = conflict.period();
+    /// The faults that were in effect at some time during a period. Those that are blamed come first, then those that
+    /// lasted until the `wrong` operation began, and among equals the latest.
+    pub(super) fn faults_during(&self, [began, ended]: [Time; 2], wrong: Time) -> Vec<usize> {
         let mut faults: Vec<usize> = self.of.faults().into_iter().rev().map(|(index, _)| index).collect();
         faults.retain(|&it| self.entries[it].at <= ended && end_of(&self.entries[it]) >= began);
-        faults.sort_by_key(|&it| (!self.is_blamed(it), end_of(&self.entries[it]) < conflict.wrong.sent));
+        faults.sort_by_key(|&it| (!self.is_blamed(it), end_of(&self.entries[it]) < wrong));
         faults
     }
 

@@ -1,8 +1,12 @@
 //! The client `requests`, which needs only the requests of a store. It learns the answers, looks for the server that
 //! accepts writes, and reads from all servers, because stale values come from followers and deposed leaders.
+//!
+//! The client `transactions` differs only in its operations. For all else, its table is a store with two requests.
 
 mod answers;
 mod channel;
+mod database;
+mod database_survey;
 mod keep_alive;
 mod login;
 mod operation;
@@ -12,6 +16,7 @@ mod requester;
 mod state;
 mod survey;
 mod tasks;
+mod transaction;
 mod warm_up;
 
 use std::cell::RefCell;
@@ -37,6 +42,7 @@ use crate::launch::cluster::Cluster;
 use crate::server::Server;
 pub(crate) use channel::Transport;
 use channel::{Channel, Draws, Endpoint};
+pub(crate) use database::Connector;
 use operation::Operation;
 use probe::Writes;
 pub(crate) use processes::Processes;
@@ -148,9 +154,10 @@ impl StoreClients {
                 });
             }
             StoreOrder::Expect(node, presence) => {
-                place_of(node)
-                    .into_iter()
-                    .for_each(|place| self.store.standings.borrow_mut()[place].presence = presence);
+                let Some(place) = place_of(node) else { return };
+                let standing = &mut self.store.standings.borrow_mut()[place];
+                standing.presence = presence;
+                standing.is_new |= presence == Presence::Absent;
             }
             StoreOrder::Examine(node) => {
                 let Some(place) = place_of(node) else { return };
@@ -202,8 +209,14 @@ impl StoreClients {
                 records.add(server, is_read && all_read, result);
             }
         }
-        if let Transport::Sockets(network) = &channel.transport {
-            network.close_disturbed();
+        match &channel.transport {
+            Transport::Sockets(network) => network.close_disturbed(),
+            Transport::Sql(connector) => {
+                // Its errors are the results of its statements.
+                connector.network.errors.take();
+                connector.network.close_disturbed();
+            }
+            Transport::Commands(_) => {}
         }
         self.progress.facts.extend(self.store.reports.take());
         self.progress.wakes_at = channel.wakes_at.take();

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use seedstorm_history::recording::Remark;
 use serde::Serialize;
 
 use super::Args;
@@ -88,11 +89,17 @@ impl<'a> Judge<'a> {
 
     /// Prints the report, unless JSON is wanted, and what was decided about the file. Returns the latter.
     pub(super) fn print_verdict(&mut self, text: &str, exit: Exit) -> Notes {
+        self.print_verdict_with(text, exit, None)
+    }
+
+    /// The same with a remark about the verdict.
+    pub(super) fn print_verdict_with(&mut self, text: &str, exit: Exit, remark: Option<Remark>) -> Notes {
         let verdict = [(Exit::Holds, Concerns::Holds), (Exit::Safety, Concerns::Violation)];
         let verdict = verdict.into_iter().find(|(other, _)| *other == exit).map(|(_, concerns)| concerns);
         let applies = |concerns: Concerns| concerns == Concerns::Any || Some(concerns) == verdict;
         let Recording { remarks, readings, .. } = &self.read.recording;
-        let mut notes = Notes::new(remarks.iter().filter(|remark| applies(remark.concerns)).cloned().collect());
+        let mut notes =
+            Notes::new(remarks.iter().filter(|remark| applies(remark.concerns)).cloned().chain(remark).collect());
         if !self.console.is_json() {
             self.console.print(&(text.to_owned() + &notes.remarks_text(self.console.format())));
         }

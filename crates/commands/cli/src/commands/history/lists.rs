@@ -9,10 +9,12 @@ use crate::report::history::transactions::{self, TransactionsReport};
 use crate::report::terminal::plural;
 use crate::terminal::error::CliError;
 use crate::terminal::exit::Exit;
-use seedstorm_history::checker::{HistoryModel, Level, ListAppendResult, TransactionCheck, Transactions};
+use seedstorm_history::checker::{
+    Anomaly, HistoryModel, Level, ListAppendResult, TransactionCheck, Transactions, lost_commit,
+};
 use seedstorm_history::explain::KeyOrder;
 use seedstorm_history::linearizability::Limits;
-use seedstorm_history::recording::Recording;
+use seedstorm_history::recording::{Recording, Remark};
 
 impl Judge<'_> {
     /// The level that is asked for; `None` for the strongest.
@@ -58,16 +60,21 @@ impl Judge<'_> {
             Some(why) => text::unknown(why, &all, self.console.format()),
             None => transactions::text(&report, self.console.format()),
         };
-        let mut notes = self.print_verdict(&text, exit);
+        let is_checked = why.is_none() && model == HistoryModel::Lists;
+        let lost = is_checked.then(|| lost_commit(operations, |_| true).ok()).flatten().flatten();
+        let remark =
+            |lost: Anomaly| Remark::new("note", format!("{}; that commit may be lost", lost.sentences.concat()));
+        let mut notes = self.print_verdict_with(&text, exit, lost.map(remark));
         notes.why = why.map(UnknownReason::text);
         let picture = match (&check.order, level) {
             (Some(order), Some(level)) if wants_order => {
                 self.explain_orders(&level.to_string(), &[KeyOrder::of_transactions(order)], &mut notes)?
             }
-            (_, Some(level)) if level <= Level::ReadCommitted && exit == Exit::Holds => {
+            (_, Some(level)) if level.base() <= Level::ReadCommitted && exit == Exit::Holds => {
                 self.write_page(Err(&format!("{level} has no order")))?
             }
-            _ => self.write_page(Err("no order of the transactions was found, and their anomalies have no diagram"))?,
+            _ if !lists.anomalies.is_empty() => self.write_page(Ok(report.html(&notes.remarks)))?,
+            _ => self.write_page(Err("no order of the transactions was found"))?,
         };
         if !self.console.is_json() {
             self.console.print(&text::picture(picture.as_deref(), self.console.format()));

@@ -6,6 +6,7 @@ use super::entry::{Content, Entry, Row, Severity};
 use super::report::{Limit, Report, ScenarioReport, Tables};
 use crate::report::assertions;
 use crate::report::html::{Escaped, THEME, class};
+use crate::report::run::anomaly;
 use crate::report::run::{answer_page, explanation, race_page};
 use crate::report::terminal::{Table, TextStyle, clipped, count, plural, without_colours};
 
@@ -78,6 +79,7 @@ fn details(entry: &Entry<'_>, locate: Locate<'_>) -> String {
         html += &format!("<ol>\n{}</ol>\n", steps.collect::<String>());
     }
     html.extend(entry.answer.race.as_ref().map(race_page::html));
+    html.extend(entry.answer.anomaly.as_ref().map(anomaly::picture));
     html += &list(answer_page::summary(&entry.answer), entry.replay.iter().chain(&entry.rows), locate);
     html += &answer_page::differences(&entry.answer, "h4", &[]);
     if !entry.seeds.is_empty() {

@@ -65,7 +65,9 @@ impl<'a> OrderReport<'a> {
     fn introduction(&self) -> &'static str {
         match self.claim {
             "linearizable" => "In this order, each operation takes effect while it runs, and returns the right result.",
-            "snapshot-isolation" => "The transactions may have committed in this order, each with an earlier snapshot.",
+            level if level.ends_with("snapshot-isolation") => {
+                "The transactions may have committed in this order, each with an earlier snapshot."
+            }
             _ => "If the transactions ran one after the other in this order, each would read the values that it read.",
         }
     }

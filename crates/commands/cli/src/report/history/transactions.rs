@@ -1,11 +1,15 @@
 //! The report of recorded transactions on lists, as text and as JSON.
 
+use seedstorm_history::recording::Remark;
 use serde::Serialize;
 
+use super::diagram::{write_head, write_remarks};
 use super::text::{EventCounts, count_open, failed_name, format_name, is_unanswered, write_history};
+use crate::report::html::Escaped;
+use crate::report::run::anomaly;
 use crate::report::terminal::{TextFormat, TextReport, TextStyle, clipped, plural};
 use seedstorm_history::Format;
-use seedstorm_history::checker::{Anomaly, FailMeaning, HistoryModel, Level, ListAppendResult, Operation};
+use seedstorm_history::checker::{Anomaly, AnomalyView, FailMeaning, HistoryModel, Level, ListAppendResult, Operation};
 use seedstorm_kernel::scenario::FORMAT;
 
 /// Transactions that were read and checked.
@@ -147,6 +151,27 @@ impl<'a> TransactionsReport<'a> {
         self.level.is_some_and(|level| !is_forbidden(level))
     }
 
+    /// The verdict in a few words, if the check has given one.
+    fn claim(&self) -> String {
+        match self.level {
+            Some(level) if self.holds() => format!("{level}, and nothing stronger"),
+            level => format!("not {}", level.unwrap_or(Level::ReadCommitted)),
+        }
+    }
+
+    /// The page that draws the anomalies.
+    pub(crate) fn html(&self, remarks: &[Remark]) -> String {
+        let mut page = String::new();
+        // Writing to a string does not fail.
+        let _ =
+            write_head(&mut page, self.source, &self.claim(), anomaly::STYLE).and(write_remarks(&mut page, remarks));
+        for found in &self.lists.anomalies {
+            page += &format!("<h2>{}, {}</h2>\n", Escaped(found.name), Escaped(found.about));
+            page += &anomaly::picture(&AnomalyView::of(found, self.model, self.operations));
+        }
+        page + "</html>\n"
+    }
+
     fn write_history(&self, out: &mut TextReport) {
         let [transactions, clients, keys] = [
             (self.operations.len() as u64, "transaction"),
@@ -175,7 +200,7 @@ pub fn text(transactions: &TransactionsReport<'_>, format: TextFormat) -> String
             out.line(TextStyle::Warning, "nothing was checked: no transaction is known to have committed");
         }
         // Anomalies that this level allows are shown, because they forbid the next one.
-        (true, true) if !anomalies.is_empty() => out.line(TextStyle::Good, &format!("{level}, and nothing stronger")),
+        (true, true) if !anomalies.is_empty() => out.line(TextStyle::Good, &transactions.claim()),
         (true, true) => out.line(TextStyle::Good, &level),
         (true, false) if transactions.model == HistoryModel::Registers => {
             out.line(
@@ -184,7 +209,7 @@ pub fn text(transactions: &TransactionsReport<'_>, format: TextFormat) -> String
             );
         }
         (true, false) => out.line(TextStyle::Warning, "unknown: there are too many dependencies to check all of them"),
-        _ => out.line(TextStyle::Bad, &format!("not {level}")),
+        _ => out.line(TextStyle::Bad, &transactions.claim()),
     }
     transactions.write_history(&mut out);
     let written = if transactions.model == HistoryModel::Lists { "element" } else { "write" };

@@ -3,10 +3,10 @@
 use seedstorm_campaign::campaign::answer::Answer;
 
 use super::excerpt::format_instant;
-use super::{first_screen, race};
+use super::{anomaly, first_screen, race};
 use crate::report::html::Escaped;
 
-pub const STYLE: &str = include_str!("answer_page.css");
+pub const STYLE: &str = concat!(include_str!("answer_page.css"), include_str!("anomaly.css"));
 
 /// How many effects of faults are visible before the list is opened.
 const SHOWN_EFFECTS: usize = 4;
@@ -25,7 +25,8 @@ fn rows(rows: &[(String, String)]) -> String {
 /// The messages, the cause and its effects, as the items of a description list.
 pub fn summary(answer: &Answer) -> String {
     let (shown, rest) = answer.effects.split_at(answer.effects.len().min(SHOWN_EFFECTS));
-    let html = rows(&Vec::from_iter(race::other_rows(answer).cloned())) + &row("cause", &answer.cause) + &rows(shown);
+    let messages = race::other_rows(answer).filter(|row| answer.anomaly.is_none() || !anomaly::is_in_picture(row));
+    let html = rows(&Vec::from_iter(messages.cloned())) + &row("cause", &answer.cause) + &rows(shown);
     match rest.len() {
         0 => html,
         more => {

@@ -70,6 +70,7 @@ fn difference(line: &AnswerLine, frames: usize, format: TextFormat) -> TextRepor
 /// What the list of differences is.
 pub(super) fn heading(answer: &Answer) -> String {
     let what = match answer.has_passing_run {
+        _ if answer.anomaly.is_some() => "The SQL of these transactions, each on a connection of its own",
         true if answer.race.is_some() => "What differs from the order A then B",
         true => "What differs from a passing run",
         false => "What happened",
@@ -252,6 +253,14 @@ pub(crate) fn add_labelled(out: &mut TextReport, (answer, label): (&Answer, &str
         let view = race::text(view, HEIGHT.saturating_sub(out.height() + rows.height() + to_copy.height()), format);
         return [view, rows, to_copy].iter().for_each(|part| out.append(part));
     }
+    // The author of a database needs all of an anomaly, however long that is.
+    if answer.anomaly.is_some() {
+        let rows =
+            |rows: &[(String, String)]| Vec::from_iter(rows.iter().map(|(label, text)| row(label, text, format)));
+        let rest = [differences(answer, usize::MAX, format), to_copy];
+        let parts = rows(&answer.messages).into_iter().chain([cause]).chain(rows(&answer.effects)).chain(rest);
+        return parts.for_each(|part| out.append(&part));
+    }
     let height = HEIGHT.saturating_sub(out.height() + cause.height() + to_copy.height());
     let [messages, effects, rest] = divide(answer, height, format);
     let height = height.saturating_sub(messages.height() + effects.height());
@@ -285,7 +294,8 @@ pub(crate) fn plain(answer: &Answer) -> String {
     let mut lines = rows(&answer.messages);
     lines.extend((!answer.cause.is_empty()).then(|| format!("cause: {}", answer.cause)));
     lines.append(&mut rows(&answer.effects));
-    lines.push(differences(answer, HEIGHT / 2, TextFormat { width: 160, ..TextFormat::PLAIN }).into_text());
+    let height = if answer.anomaly.is_some() { usize::MAX } else { HEIGHT / 2 };
+    lines.push(differences(answer, height, TextFormat { width: 160, ..TextFormat::PLAIN }).into_text());
     lines.join("\n").trim_end().to_owned()
 }
 

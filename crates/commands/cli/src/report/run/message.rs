@@ -3,11 +3,13 @@
 use seedstorm_base::ids::NodeNames;
 use seedstorm_campaign::campaign::Finding;
 use seedstorm_campaign::campaign::answer::{Answer, failure_title};
+use seedstorm_model::anomaly::Anomaly;
 use seedstorm_model::failure::FAILED_TEST;
 use seedstorm_model::label::Label;
 use seedstorm_model::property::Evidence;
 use seedstorm_model::race::RaceView;
 
+use super::anomaly;
 use super::verdict::with_names;
 
 /// What the evidence alone says about a failure.
@@ -18,7 +20,8 @@ pub fn of_evidence(property: &str, evidence: &Evidence, names: &NodeNames) -> An
         messages.retain(|row| Label::of(row) != Some(Label::LastOutput));
     }
     let (title, race) = (failure_title(property, evidence).to_owned(), RaceView::of(evidence));
-    Answer { title, messages, race, ..Answer::default() }
+    let anomaly = Anomaly::of(evidence).map(|found| anomaly::view(&found, &|_| None));
+    Answer { title, messages, race, anomaly, ..Answer::default() }
 }
 
 /// The stored answer of a finding, or else what its evidence says.

@@ -1,11 +1,12 @@
 //! The verdict of a run: a value, a headline, and the evidence of a violation.
 
 use seedstorm_campaign::campaign::RunWarning;
+use seedstorm_model::anomaly::Anomaly;
 use seedstorm_model::failure::{FAILED_TEST, FailureCause};
 use serde::Serialize;
 
 use super::first_screen::{self, LONGEST_VALUE};
-use super::{conflict, explanation};
+use super::{anomaly, conflict, explanation};
 use crate::report::ledger::longest_fault;
 use crate::report::terminal::{TextFormat, TextReport, TextStyle, plural, without_colours, without_middle};
 use crate::report::{phrases, unchecked};
@@ -333,9 +334,10 @@ const MAX_LISTED_NODES: usize = 24;
 /// Evidence as reports show it: the values that seedstorm has written itself have the names of nodes, and plain labels.
 /// The output of programs has no colour codes, and a wrong result of a store is shown as its write and its read.
 pub(in crate::report) fn with_names(evidence: &Evidence, names: &NodeNames) -> Evidence {
-    let values = match Conflict::of(evidence) {
-        Some(found) => conflict::rows(&found, evidence, &[]),
-        None => evidence.details().cloned().collect(),
+    let values = match (Conflict::of(evidence), Anomaly::of(evidence)) {
+        (Some(found), _) => conflict::rows(&found, evidence, &[]),
+        (_, Some(found)) => anomaly::rows(&anomaly::view(&found, &|_| None), evidence),
+        (None, None) => evidence.details().cloned().collect(),
     };
     let mut evidence = Evidence { values, ..evidence.clone() };
     evidence.values.iter_mut().for_each(|(_, text)| *text = without_colours(text));

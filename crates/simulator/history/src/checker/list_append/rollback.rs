@@ -15,11 +15,16 @@ use crate::{ReadError, Value};
 type Element<'a> = (&'a Value, &'a Value);
 
 /// Replaces the anomalies of order in `result` with those that no rollback explains.
-pub(super) fn allow_rollbacks(operations: &[Operation], result: &mut ListAppendResult) -> Result<(), ReadError> {
-    let is_about_order = |anomaly: &Anomaly| ["G0", LocalAnomaly::IncompatibleOrder.name()].contains(&anomaly.name);
+pub(super) fn allow_rollbacks(
+    operations: &[Operation],
+    earlier: &[[usize; 2]],
+    result: &mut ListAppendResult,
+) -> Result<(), ReadError> {
+    let is_about_order =
+        |anomaly: &Anomaly| ["G0", "G0-realtime", LocalAnomaly::IncompatibleOrder.name()].contains(&anomaly.name);
     let dirty = dirty_elements(operations)?;
     let cleaned = without_elements(operations, &dirty);
-    let committed = check_lists(&cleaned, &[])?;
+    let committed = check_lists(&cleaned, earlier)?;
     result.anomalies.retain(|anomaly| !is_about_order(anomaly));
     result.anomalies.extend(committed.anomalies.into_iter().filter(is_about_order));
     result.is_whole = committed.is_whole;

@@ -76,7 +76,9 @@ impl fmt::Display for Response {
         let body = abridged(&self.body);
         match self.status {
             Status::Http(status) => write!(f, "{}", format!("HTTP {status} {body}").trim_end()),
-            Status::Redis { is_error } => write!(f, "{}{body}", if is_error { "the error " } else { "" }),
+            Status::Redis { is_error } | Status::Sql { is_error } => {
+                write!(f, "{}{body}", if is_error { "the error " } else { "" })
+            }
             Status::Command(exit) if body.is_empty() => write!(f, "it {exit}, and printed nothing"),
             Status::Command(Exit::Code(0)) => f.write_str(&body),
             Status::Command(exit) => write!(f, "it {exit}: {body}"),

@@ -17,9 +17,11 @@ use seedstorm_base::time::Span;
 use seedstorm_operations::excerpt;
 
 use super::answers::{Response, Status, abridged};
+use super::database::Connector;
 use super::processes::Processes;
 use crate::clients::client::line::{Line, Network};
 use crate::clients::client::redis::Said;
+use crate::clients::client::sql::Error;
 use crate::clients::client::{Failed, fill, http, redis};
 use crate::launch::cluster::Cluster;
 
@@ -48,6 +50,7 @@ impl Endpoint {
 pub(crate) enum Transport {
     Sockets(Rc<Network>),
     Commands(Processes),
+    Sql(Box<Connector>),
 }
 
 /// A request with the words for its placeholders.
@@ -86,7 +89,7 @@ impl Draws {
         self.0.borrow_mut().below(count as u64) as usize
     }
 
-    fn stream(&self) -> Stream {
+    pub(super) fn stream(&self) -> Stream {
         RngKey::new(Seed(self.0.borrow_mut().next())).stream()
     }
 }
@@ -186,14 +189,32 @@ impl Channel {
         patience: Span,
         draws: &Draws,
     ) -> Result<Response, NoAnswer> {
-        let (end, mut exchange) = (self.now.get() + patience.0, pin!(self.exchange(request, place, draws)));
-        poll_fn(|context| match exchange.as_mut().poll(context) {
-            Poll::Pending if self.has_come(end) => {
-                Poll::Ready(Err(NoAnswer { may_have_effect: true, why: format!("no answer within {patience}") }))
-            }
-            progress => progress,
+        let late = || Err(NoAnswer { may_have_effect: true, why: format!("no answer within {patience}") });
+        self.within(patience, self.exchange(request, place, draws)).await.unwrap_or_else(late)
+    }
+
+    /// The result of some work, unless that takes longer than `limit`.
+    pub(super) async fn within<T>(&self, limit: Span, work: impl Future<Output = T>) -> Option<T> {
+        let (end, mut work) = (self.now.get() + limit.0, pin!(work));
+        poll_fn(|context| match work.as_mut().poll(context) {
+            Poll::Pending if self.has_come(end) => Poll::Ready(None),
+            progress => progress.map(Some),
         })
         .await
+    }
+
+    /// The node and the port of the server at this place.
+    pub(super) fn address(&self, place: usize) -> (NodeId, u16) {
+        (self.servers[place].node, self.servers[place].port)
+    }
+
+    /// An error of a database, as messages show it.
+    pub(super) fn show_error(&self, error: &Error) -> String {
+        match error {
+            Error::Server(refusal) => excerpt(&self.secrets.mask(&refusal.to_string())),
+            Error::Connection(Failed::Busy) => "no connection could be made".to_owned(),
+            Error::Connection(_) => "no valid answer".to_owned(),
+        }
     }
 
     async fn exchange(&self, request: Request<'_>, place: usize, draws: &Draws) -> Result<Response, NoAnswer> {
@@ -205,10 +226,20 @@ impl Channel {
                 let (exit, body) = processes.run(field, arguments).await;
                 Ok(Response { server: server.node, status: Status::Command(exit), body })
             }
+            Transport::Sql(connector) => {
+                let is_write = matches!(request, Request::Put { .. });
+                let result = connector.query(&text, is_write, (self.address(place), draws.stream())).await;
+                let (is_error, body) = match result {
+                    Ok(value) => (false, value.unwrap_or_default()),
+                    Err(Error::Server(refusal)) => (true, refusal.to_string()),
+                    Err(error) => return Err(NoAnswer { may_have_effect: true, why: self.show_error(&error) }),
+                };
+                Ok(Response { server: server.node, status: Status::Sql { is_error }, body })
+            }
             Transport::Sockets(network) => {
                 let result = self.send(&self.secrets.reveal(&text), (network, server), draws.stream()).await;
                 let (why, _) = (network.errors.take().pop().map(|(_, why)| why), network.redirected.take());
-                // A statement of SQL begins with a word in capitals too.
+                // The requests of other protocols may begin with a word in capitals too.
                 let garbled = if self.requests.kind() == RequestKind::Redis {
                     "the request went by the Redis protocol, and the connection ended without a valid answer"
                 } else {

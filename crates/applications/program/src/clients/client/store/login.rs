@@ -32,6 +32,7 @@ pub(super) fn remedy(status: Status, body: &str) -> Option<&'static str> {
         Status::Http(400) if body.contains("user name is empty") => Some(BY_HTTP),
         Status::Http(_) => has_phrase().then_some(BY_HTTP),
         Status::Redis { is_error } => (is_error && has_phrase()).then_some(BY_REDIS),
+        Status::Sql { .. } => None,
         Status::Command(_) => has_phrase().then_some(BY_COMMAND),
     }
 }

@@ -28,6 +28,13 @@ pub(super) struct Operation<'a> {
     pub(super) draws: Draws,
 }
 
+/// Whether one server has an acknowledged write, with what it has returned.
+pub(super) enum Holding<T> {
+    Has(T),
+    Lacks(T),
+    Unknown,
+}
+
 /// What one server has said about a key.
 enum Reading {
     /// The text at the place of the value.
@@ -44,6 +51,9 @@ enum Reading {
 impl Operation<'_> {
     pub(super) async fn carry_out(&self, op: &Op) -> Reply {
         let Store { workload, words, channel, .. } = self.store;
+        if let Transport::Sql(connector) = &channel.transport {
+            return self.transact(connector, op).await;
+        }
         let length = workload.value_bytes.filter(|_| self.known.refusal_of_large_value.is_none()).unwrap_or(0) as usize;
         let (key, word) = (&key_word(op.key()), |value| words.borrow_mut().of(value, length));
         match op {
@@ -66,10 +76,14 @@ impl Operation<'_> {
         self.store.ending.deadline.get().is_some()
     }
 
-    async fn ask(&self, request: Request<'_>, place: usize) -> Result<Response, NoAnswer> {
-        let channel = &self.store.channel;
+    /// How long this client waits for an answer.
+    pub(super) fn patience(&self) -> Span {
         let is_patient = self.id.client.0 % PATIENT_EVERY == PATIENT_EVERY - 1 && !self.have_faults_stopped();
-        let patience = if is_patient { FOR_EVER } else { self.store.patience() };
+        if is_patient { FOR_EVER } else { self.store.patience() }
+    }
+
+    pub(super) async fn ask(&self, request: Request<'_>, place: usize) -> Result<Response, NoAnswer> {
+        let (channel, patience) = (&self.store.channel, self.patience());
         // A wiped server may be a store of its own until it has rejoined, so its answers say nothing.
         let is_absent = |place| self.store.presence(place) == Presence::Absent;
         let absent = |may_have_effect| NoAnswer { may_have_effect, why: "it is not a member".to_owned() };
@@ -84,6 +98,7 @@ impl Operation<'_> {
             result = Err(absent(true));
         }
         self.store.standings.borrow_mut()[place].is_silent = result.is_err();
+        result.iter().for_each(|_| self.store.note_answer(place));
         // The traffic of a command may be in any protocol, so reports cannot show it.
         if matches!(channel.transport, Transport::Commands(_)) {
             capture::report(|| NodeEvent::ClientCommand {
@@ -96,7 +111,7 @@ impl Operation<'_> {
         result
     }
 
-    fn record(&self, place: usize, is_read: bool, is_served: bool, result: &Result<Response, NoAnswer>) {
+    pub(super) fn record(&self, place: usize, is_read: bool, is_served: bool, result: &Result<Response, NoAnswer>) {
         let result = if is_served { Ok(()) } else { Err(self.store.channel.show_result(result)) };
         self.store.results.borrow_mut().push(Asked { place, is_read, result });
     }
@@ -276,9 +291,23 @@ impl Operation<'_> {
         Reply::Answer(Answer::Value(word.map(|word| self.store.words.borrow().value(word))))
     }
 
-    /// Reads a key that was written once from all servers. Its write is safe once all that answer reads have it. When
-    /// the time for that is up, it is lost if none has it, and otherwise the others are behind.
+    /// Reads a key that was written once from all servers.
     async fn search(&self, key: &str) -> Reply {
+        let read = async |place: usize| match self.read_at(key, place).await {
+            Reading::Value(value) | Reading::Unrecognised(value) => Holding::Has(value),
+            Reading::Missing if self.store.standings.borrow()[place].returns_values => Holding::Lacks(String::new()),
+            Reading::Missing | Reading::List(_) | Reading::Nothing => Holding::Unknown,
+        };
+        let Some([values, _]) = self.search_all(read).await else { return Reply::Busy };
+        // A damaged value on one server is a violation, whatever the others have.
+        let value = values.into_iter().min_by_key(|word| self.store.words.borrow().is_written(word));
+        self.reply_with(value.as_deref())
+    }
+
+    /// Asks all servers for an acknowledged write. It is safe once all that answer reads have it. When the time for that
+    /// is up, it is lost if none has it, and otherwise the others are behind. Returns what those have read that have it
+    /// and those that lack it, or `None` if it is too early to tell.
+    pub(super) async fn search_all<T>(&self, read: impl AsyncFn(usize) -> Holding<T>) -> Option<[Vec<T>; 2]> {
         let Store { ending, standings, channel, .. } = self.store;
         let is_time_up = ending.deadline.get().is_none_or(|deadline| self.store.now() >= deadline);
         let (mut values, mut lacking, mut have_all_answered) = (Vec::new(), Vec::new(), true);
@@ -287,18 +316,17 @@ impl Operation<'_> {
             if !is_needed && standings.borrow()[place].is_silent {
                 continue;
             }
-            match self.read_at(key, place).await {
-                Reading::Value(value) | Reading::Unrecognised(value) => values.push(value),
-                Reading::Missing | Reading::Nothing if self.store.presence(place) != Presence::Member => {}
-                Reading::Missing if standings.borrow()[place].returns_values => lacking.push(place),
-                Reading::Missing | Reading::List(_) | Reading::Nothing => have_all_answered &= !self.known.all_read,
+            match read(place).await {
+                Holding::Has(value) => values.push(value),
+                _ if self.store.presence(place) != Presence::Member => {}
+                Holding::Lacks(value) => lacking.push((place, value)),
+                Holding::Unknown => have_all_answered &= !self.known.all_read,
             }
         }
-        // A damaged value on one server is a violation, whatever the others have.
-        let value = values.into_iter().min_by_key(|word| self.store.words.borrow().is_written(word));
-        let is_settled = match &value {
-            Some(_) => is_time_up || lacking.is_empty() && have_all_answered,
-            None => is_time_up && !lacking.is_empty() && have_all_answered,
+        let is_settled = if values.is_empty() {
+            is_time_up && !lacking.is_empty() && have_all_answered
+        } else {
+            is_time_up || lacking.is_empty() && have_all_answered
         };
         if is_settled || is_time_up {
             let has_waited = ending.waiting.borrow_mut().remove(&self.id.client);
@@ -309,12 +337,9 @@ impl Operation<'_> {
             ending.waiting.borrow_mut().insert(self.id.client);
             channel.sleep(if lacking.is_empty() { Span::ZERO } else { UNTIL_NEXT_READ }).await;
         }
-        if !is_settled {
-            return Reply::Busy;
+        for (place, _) in lacking.iter().filter(|_| is_settled && !values.is_empty() && self.have_faults_stopped()) {
+            self.store.report(StoreEvent::Lacks(channel.servers[*place].node));
         }
-        for &place in lacking.iter().filter(|_| value.is_some() && self.have_faults_stopped()) {
-            self.store.report(StoreEvent::Lacks(channel.servers[place].node));
-        }
-        self.reply_with(value.as_deref())
+        is_settled.then(|| [values, lacking.into_iter().map(|(_, value)| value).collect()])
     }
 }

@@ -50,15 +50,6 @@ impl Requester<'_> {
         self.store.channel.sleep(Span((self.store.now() - began) / 20).clamp(PAUSES[0], PAUSES[1])).await;
     }
 
-    /// The result of some work, unless that takes longer than `limit`.
-    pub(super) async fn within<T>(&self, limit: Span, work: impl Future<Output = T>) -> Option<T> {
-        let timeout = async {
-            self.store.channel.sleep(limit).await;
-            None
-        };
-        tasks::first::<Task<'_, _>>([Box::pin(async { Some(work.await) }) as Task<'_, _>, Box::pin(timeout)]).await
-    }
-
     /// Writes a key through one server, and reads it back, all without any other server than those at `places`.
     /// Returns the place of the one that has taken the write.
     async fn serves(
@@ -113,7 +104,7 @@ impl Requester<'_> {
         let was_only_writer = has_one_writer && store.last_writer.get() == Some(cut);
         let mut others = store.places_from(0);
         others.retain(|&place| place != cut);
-        let first = self.within(limit, self.await_service(&others, writes)).await;
+        let first = self.store.channel.within(limit, self.await_service(&others, writes)).await;
         let (writer, is_at_once) = first.ok_or_else(|| store.last_answers(&others))?;
         others.sort_by_key(|&place| place != writer);
         let probe = Cell::new(Probe { after: Span(store.now() - began), is_failover: was_only_writer || !is_at_once });
@@ -209,12 +200,13 @@ impl Requester<'_> {
     }
 
     /// Waits for service, and surveys the store. A server that returns may cause an election, which spoils a survey.
-    async fn survey_after_cut(&self, known: &Rehearsal, old: &str) -> Option<Survey> {
-        let (all, time, mut last) = (self.store.places_from(0), known.recovery_time(), None);
+    async fn survey_after_cut(&self, known: &Rehearsal, old: &str, cut_for: Span) -> Option<Survey> {
+        // TCP doubles its pauses, so a connection may take as long to notice the end of a cut as that has lasted.
+        let (all, time, mut last) = (self.store.places_from(0), known.recovery_time() + cut_for, None);
         for _ in 0..SURVEYS {
-            let (writer, _) = self.within(time, self.await_service(&all, &Writes::default())).await?;
-            let expects_all =
-                known.all_read && self.within(time, self.await_readers(all.clone(), old, |_| ())).await.is_some();
+            let (writer, _) = self.store.channel.within(time, self.await_service(&all, &Writes::default())).await?;
+            let expects_all = known.all_read
+                && self.store.channel.within(time, self.await_readers(all.clone(), old, |_| ())).await.is_some();
             let survey = last.insert(self.survey(writer, false).await.0);
             if !survey.readers.is_empty() && (survey.all_read || !expects_all) {
                 break;
@@ -226,7 +218,7 @@ impl Requester<'_> {
     /// The part of the clients in one step of the rehearsal, from the cut until they have surveyed the store again.
     pub(super) async fn rehearse(&self, cut: usize, step: Step) {
         let (store, of_others, of_cut_off) = (self.store, &Writes::default(), &Writes::default());
-        let (all, old) = (store.places_from(0), store.last_key.borrow().clone());
+        let (all, old, began) = (store.places_from(0), store.last_key.borrow().clone(), store.now());
         let has_commands = matches!(store.channel.transport, Transport::Commands(_));
         let others = async {
             if all.len() > 1 {
@@ -246,7 +238,7 @@ impl Requester<'_> {
 
         let Some(known) = store.known.get() else { return };
         let refusals = self.samples.take();
-        let Some(mut survey) = self.survey_after_cut(known, &old).await else {
+        let Some(mut survey) = self.survey_after_cut(known, &old, Span(store.now() - began)).await else {
             return store.report(StoreEvent::Rehearsed { survey: None, has_lost_writes: false });
         };
         survey.samples.extend(refusals);

@@ -12,7 +12,7 @@ use seedstorm_base::time::Span;
 use seedstorm_operations::Params;
 
 use super::answers::{Response, Words};
-use super::channel::{Channel, NoAnswer};
+use super::channel::{Channel, NoAnswer, Transport};
 use crate::facts::fact::NodeFact;
 
 /// A client turns to another server after this time, or after this multiple of the slowest request without faults.
@@ -29,6 +29,10 @@ pub(super) struct Standing {
     /// Whether it has ever returned a value. Otherwise it may be a follower that calls every key missing.
     pub(super) returns_values: bool,
     pub(super) presence: Presence,
+    /// Whether it has not answered since it was absent.
+    pub(super) is_new: bool,
+    /// Until when it gets no transactions, because it has refused their isolation level.
+    pub(super) refuses_until: u64,
 }
 
 /// A request to the server at this place, and its error.
@@ -68,6 +72,8 @@ pub(super) struct Store {
     pub(super) last_key: RefCell<String>,
     /// The keys that have got an append.
     pub(super) lists: RefCell<BTreeSet<String>>,
+    /// The elements that committed transactions have appended to each list.
+    pub(super) committed: RefCell<BTreeMap<u64, Vec<String>>>,
     /// How many keys and values were used for other requests than those of the workload.
     pub(super) own_words: Cell<u32>,
     pub(super) ending: Ending,
@@ -92,6 +98,7 @@ impl Store {
             first_key: RefCell::default(),
             last_key: RefCell::default(),
             lists: RefCell::default(),
+            committed: RefCell::default(),
             own_words: Cell::default(),
             ending: Ending::default(),
             results: RefCell::default(),
@@ -157,6 +164,13 @@ impl Store {
         standing.last_answer = self.channel.show_result(result);
     }
 
+    /// The server at this place has answered an operation.
+    pub(super) fn note_answer(&self, place: usize) {
+        if std::mem::take(&mut self.standings.borrow_mut()[place].is_new) {
+            self.report(StoreEvent::Answered(self.channel.servers[place].node));
+        }
+    }
+
     /// The last answers of the servers at these places, each with its name.
     pub(super) fn last_answers(&self, places: &[usize]) -> Vec<String> {
         let standings = self.standings.borrow();
@@ -167,7 +181,12 @@ impl Store {
     /// A key that is used nowhere else. Such keys have both lengths that those of the workload have.
     pub(super) fn new_key(&self) -> String {
         let number = self.own_words.replace(self.own_words.get() + 1);
-        if number < 1_000 && number.is_multiple_of(3) { format!("t{number:03}") } else { format!("t{number:07}") }
+        match self.channel.transport {
+            // The keys of a table are numbers, and those of the workload are positive.
+            Transport::Sql(_) => format!("-1{number:07}"),
+            _ if number < 1_000 && number.is_multiple_of(3) => format!("t{number:03}"),
+            _ => format!("t{number:07}"),
+        }
     }
 
     /// A value that no operation of the workload has.

@@ -8,7 +8,7 @@ use seedstorm_application::store::{Answer, Answers, Sample, Survey};
 use seedstorm_base::time::Span;
 
 use super::answers::{Response, values_in};
-use super::channel::Request;
+use super::channel::{Request, Transport};
 use super::requester::{REPLICATION, Requester, Write};
 use super::tasks;
 
@@ -32,6 +32,9 @@ struct Reads {
 
 impl Requester<'_> {
     pub(super) fn problem(&self, field: &str, summary: &'static str) -> WarmUpFailure {
+        if let Transport::Sql(connector) = &self.store.channel.transport {
+            return self.problem_of_database("no row could be written and read back", connector.remedy());
+        }
         WarmUpFailure {
             setting: format!("client.requests.{field}"),
             summary,
@@ -175,10 +178,24 @@ impl Requester<'_> {
             let read = if is_success { self.read_back(&key, &value, &places, PATIENCE).await } else { None };
             let answer = response.map(|response| self.store.answer(&response, &key));
             let sample = if read.is_some() { Sample::Appended } else { Sample::Refused };
-            answer.into_iter().for_each(|answer| self.add(sample(answer)));
+            answer.iter().for_each(|answer| self.add(sample(answer.clone())));
             appended.push(value);
             let mut known = Answers::default();
             known.add(&self.samples.borrow());
+            let is_stated =
+                |it: &Answer| self.store.acknowledged.as_ref().is_none_or(|pattern| pattern.is_match(&it.line()));
+            match (&read, &answer) {
+                (Some(_), Some(answer)) if !is_stated(answer) => {
+                    return Err(self.problem("acknowledged", "the answer to an append does not match the pattern"));
+                }
+                (None, Some(answer)) if answer.is_empty_output() && known.has_appended(answer) => {
+                    return Err(self.problem(
+                        "append",
+                        "an append prints nothing and exits with 0 whether it takes effect or not",
+                    ));
+                }
+                _ => {}
+            }
             let is_whole = |read: &Answer| known.found_list(read).is_some_and(|list| list == appended);
             if turn < 2 && !read.as_ref().is_some_and(is_whole) {
                 return Err(self.problem("append", "a read did not return the appended values in their order"));
@@ -255,7 +272,9 @@ impl Requester<'_> {
             refusal_of_large_value,
             slowest: self.slowest.get(),
             supports_keep_alive: false,
+            transactions: self.sample_transactions().await,
         };
-        (survey, problem)
+        let of_database = self.check_database(&survey, writer).await;
+        (survey, of_database.or(problem))
     }
 }

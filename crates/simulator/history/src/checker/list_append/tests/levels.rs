@@ -1,6 +1,8 @@
 //! Each isolation level, compared with what its definition says of small random histories.
 
 use super::*;
+use crate::checker::{HistoryModel, Initial, Transactions};
+use crate::linearizability::Limits;
 
 /// Whether the transactions with these indices, executed in this order, read what was recorded.
 fn is_serial(serial: &[usize], operations: &[Operation]) -> bool {
@@ -321,5 +323,35 @@ fn a_list_with_rollbacks_is_read_uncommitted() {
         let lines: Vec<Line<'_>> = lines.iter().map(|(end, steps)| (*end, &**steps)).collect();
         let result = list_append_at(&operations(&edn(&lines)), Level::ReadUncommitted).unwrap();
         assert_eq!(result.anomalies, [], "{lines:?}");
+    }
+}
+
+#[test]
+fn the_strong_levels_add_the_order_of_a_client_or_of_time() {
+    let anomalies = |transactions: &[(u32, &str)], level: Level| {
+        let lines = transactions.iter().flat_map(|(process, steps)| {
+            ["invoke", "ok"].map(|kind| format!("{{:process {process} :type :{kind} :f :txn :value [{steps}]}}\n"))
+        });
+        let (operations, initial) = (operations(&lines.collect::<String>()), Initial::default());
+        let (model, limits) = (HistoryModel::Lists, Limits::default());
+        let mut all = Transactions { model, initial: &initial, operations: &operations, limits, wants_order: false };
+        Vec::from_iter(all.check(level).unwrap().result.anomalies.iter().map(|anomaly| anomaly.name)).join(" ")
+    };
+    let stale = |reader| [(0, "[:append 1 1]"), (reader, "[:r 1 []]")];
+    let reordered = |writer| [(0, "[:append 1 1]"), (writer, "[:append 1 2]"), (2, "[:r 1 [2 1]]")];
+    let skew = [(0, "[:r 1 []] [:append 2 1]"), (1, "[:r 2 []] [:append 1 1]")];
+    for (transactions, level, expected) in [
+        (&stale(0)[..], Level::SnapshotIsolation, ""),
+        (&stale(0), Level::StrongSessionSnapshotIsolation, "G-single-process"),
+        (&stale(1), Level::StrongSessionSerializable, ""),
+        (&stale(1), Level::StrongSnapshotIsolation, "G-single-realtime"),
+        (&stale(0), Level::StrongReadCommitted, ""),
+        (&reordered(0), Level::StrongSessionReadUncommitted, "G0-process"),
+        (&reordered(1), Level::StrongSessionReadCommitted, ""),
+        (&reordered(1), Level::StrongReadUncommitted, "G0-realtime"),
+        (&skew, Level::StrongSessionSnapshotIsolation, ""),
+        (&skew, Level::RepeatableRead, "G2-item"),
+    ] {
+        assert_eq!(anomalies(transactions, level), expected, "{transactions:?} at {level}");
     }
 }

@@ -1,0 +1,122 @@
+//! `cluster --sql`, on Debian's PostgreSQL and MariaDB.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+
+use super::{assert_says, run};
+use crate::lab::{ProgramOutput, Sandbox};
+use crate::require::require;
+
+const PASSWORD: &str = "c0rrect-h@rse";
+/// Gives the user `app` that password and a database, and admits `tls` only with TLS.
+const ACCOUNTS: &str = r#"psql -h /tmp -U postgres -c "CREATE USER app PASSWORD 'c0rrect-h@rse'" -c 'CREATE DATABASE shop OWNER app'
+printf 'host all app all scram-sha-256\nhostssl all tls all trust\n' > data/pg_hba.conf
+kill -HUP "$(head -1 data/postmaster.pid)""#;
+
+const MARIADB: &str = r#"options="--no-defaults --datadir=$PWD/data --innodb-log-file-size=4M --innodb-buffer-pool-size=8M"
+if [ ! -d data ]; then
+    mariadb-install-db $options --skip-test-db --skip-name-resolve
+    printf '%s\n' 'CREATE DATABASE shop;' "GRANT ALL ON shop.* TO app@localhost IDENTIFIED BY 'c0rrect-h@rse';" > accounts.sql
+    sync
+fi
+exec mariadbd $options --socket=/tmp/socket --init-file=$PWD/accounts.sql"#;
+
+/// A directory with the example, and a Procfile with this line.
+fn with_postgres(line: &str) -> Option<Sandbox> {
+    let lab = Sandbox::new();
+    lab.write("postgres.sh", include_str!("../../../examples/databases/postgres.sh"));
+    fs::set_permissions(lab.path("postgres.sh"), fs::Permissions::from_mode(0o755)).unwrap();
+    lab.write("Procfile", line);
+    require("/usr/lib/postgresql").then_some(lab)
+}
+
+fn cluster(lab: &Sandbox, options: &str, more: &[&str]) -> ProgramOutput {
+    run(lab, &format!("cluster --jobs 1 --set workload.ops=120 --set run_for=4s --no-shrink {options}"), more)
+}
+
+#[test]
+fn an_anomaly_has_its_transactions_and_their_sql_and_replays_with_a_password_that_is_not_stored() {
+    let Some(lab) = with_postgres("db: ./postgres.sh 5432") else { return };
+    lab.write("accounts.sh", ACCOUNTS);
+    let options = "--ports 5432 --isolation read-committed --promise repeatable-read --seeds 1 --from 1 --no-reports";
+    let said = cluster(&lab, options, &["--sql", "postgres://app:c0rrect-h%40rse@/shop", "--setup", "sh accounts.sh"]);
+    let (promise, begin) =
+        ("repeatable-read, checked as snapshot-isolation", "-> db: BEGIN ISOLATION LEVEL READ COMMITTED");
+    assert_says(&said, 1, &["VIOLATED: isolation", "G-single", " on db, from ", "to it (rw)", promise, begin]);
+    assert_says(&said, 1, &["in another process: identical"]);
+    let file = "failures/Procfile-program-isolation-1.reproducer.json";
+    assert!(![lab.read(file), said.out, said.err].concat().contains("c0rrect"));
+    assert_says(&run(&lab, "replay", &[file]), 2, &["SEEDSTORM_PASSWORD"]);
+}
+
+#[test]
+fn options_that_do_not_fit_transactions_are_refused() {
+    let lab = Sandbox::new();
+    lab.write("Procfile", "db: true");
+    let sql = ["--put", "INSERT INTO kv VALUES ('{key}', '{value}')", "--get", "SELECT v FROM kv WHERE k = '{key}'"];
+    for (options, why) in [
+        (&sql[..], "this is SQL; use `--sql postgres`"),
+        (&["--sql", "postgres", "--put", "a", "--get", "b"], "cannot be used with"),
+        (&["--sql", "oracle"], "expected `postgres`, `mysql`, or a URL"),
+        (&["--sql", "postgres", "--promise", "durable"], "no isolation level"),
+        (&["--put", "a {key} {value}", "--get", "b {key}", "--promise", "serializable"], "needs --sql"),
+    ] {
+        assert_says(&run(&lab, "cluster --ports 5432", options), 2, &[why]);
+    }
+}
+
+#[test]
+#[ignore = "slow; `.ci/run all` runs it"]
+fn a_refused_login_names_its_cause() {
+    let Some(lab) = with_postgres("db: ./postgres.sh 5432") else { return };
+    lab.write("accounts.sh", ACCOUNTS);
+    for (url, cause) in [
+        ("postgres://app:wr0ng-word@/shop", "password authentication failed"),
+        ("postgres://app@/shop", "it asks for a password"),
+        ("postgres://app:c0rrect-h@rse@/none", "the database is missing"),
+        ("postgres://tls@/shop", "without TLS"),
+    ] {
+        assert_says(
+            &cluster(&lab, "--ports 5432", &["--sql", url, "--setup", "sh accounts.sh"]),
+            2,
+            &["--sql:", cause],
+        );
+    }
+}
+
+#[test]
+#[ignore = "slow; `.ci/run all` runs it"]
+fn a_lost_commit_is_called_that_at_every_level() {
+    let Some(lab) = with_postgres("db: ./postgres.sh 5432 -c synchronous_commit=off") else { return };
+    let said = cluster(&lab, "--ports 5432 --sql postgres --isolation read-committed --seeds 5 --no-reports", &[]);
+    assert_says(&said, 1, &["VIOLATED: durable", "a committed transaction is lost", "power failure of db"]);
+    assert!(!said.out.contains("VIOLATED: isolation"), "{}", said.out);
+}
+
+#[test]
+#[ignore = "slow; `.ci/run all` runs it"]
+fn a_standby_that_refuses_the_level_gets_a_note() {
+    let Some(lab) = with_postgres(include_str!("../../../examples/databases/Procfile.standby")) else { return };
+    let said = cluster(&lab, "--ports 5432,5433 --sql postgres --failover none --seeds 3", &[]);
+    assert_says(&said, 0, &["HOLDS", "standby gets no transactions while it refuses their isolation level"]);
+}
+
+#[test]
+#[ignore = "slow; `.ci/run all` runs it"]
+fn mariadb_is_serializable_but_its_repeatable_read_has_no_snapshots() {
+    if !require("/usr/sbin/mariadbd") {
+        return;
+    }
+    let lab = Sandbox::new();
+    lab.write("db.sh", MARIADB);
+    lab.write("Procfile", "db: sh db.sh");
+    let at = |level: &str| {
+        let line = format!(
+            "cluster --ports 3306 --sql mysql://app@/shop --isolation {level} --seeds 2 --no-shrink --no-reports"
+        );
+        let words: Vec<&str> = line.split(' ').collect();
+        ProgramOutput::of(&lab.command(&words).env("MYSQL_PWD", PASSWORD).output().unwrap())
+    };
+    assert_says(&at("serializable"), 0, &["HOLDS", "in another process: identical"]);
+    assert_says(&at("repeatable-read"), 1, &["VIOLATED: isolation", "G-single"]);
+}
