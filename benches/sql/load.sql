@@ -1,4 +1,4 @@
--- The transactions of `cluster --sql`, for pgbench.  The keys move on with the number of the transaction.
+-- The transactions of `cluster --sql`, for pgbench. The keys move on with the number of the transaction.
 \set steps random(1, 4)
 \set first :n * 15 / 4
 \set n :n + 1

@@ -47,7 +47,7 @@ def simulated(command: list[str], directory: Path) -> Callable[[int], int]:
             environment = {**os.environ, "SEEDSTORM_CACHE": cache}
             arguments = [*command, "--seeds", str(seeds), *OPTIONS]
             output = subprocess.check_output(arguments, cwd=directory, env=environment, stderr=subprocess.DEVNULL)
-        counts = json.loads(output)["scenarios"][0]["tally"]["by_operation"]
+        counts = json.loads(output)["scenarios"][0]["by_operation"]
         return sum(count["ok"] for name, count in counts.items() if name != "final txn")
 
     return run
@@ -70,7 +70,7 @@ def native(seeds: int) -> int:
             table = "CREATE TABLE lists (k bigint PRIMARY KEY, v text)"
             subprocess.check_output([programs / "psql", *login, "-c", table], **options)
             load = ["-n", "-f", shutil.copy(HERE / "load.sql", name), "-D", "n=0", "-c", "12", "-t", str(80 * seeds)]
-            output = subprocess.check_output([programs / "pgbench", *login, *load], **options)
+            output = subprocess.check_output([programs / "pgbench", *login, *load, "postgres"], **options)
         finally:
             server.terminate()
             server.wait()

@@ -114,11 +114,11 @@ const NEEDS_PROGRAMS: &str = "the advice runs installed programs";
 /// How many pieces of advice are for installed programs and images, by where they are. They need such programs, and
 /// often a broken machine, so only their options are checked.
 const FOR_PROGRAMS: &[(&str, usize)] = &[
-    ("applications/", 13),
+    ("applications/", 16),
     ("linux/", 4),
     ("traffic/", 2),
     ("commands/program_cli/src/sweep", 2),
-    ("commands/program_cli/src/cluster", 3),
+    ("commands/program_cli/src/cluster", 4),
     ("commands/diagnosis/src/crashes", 1),
     ("commands/program_cli/src/maelstrom", 1),
     ("commands/program_cli/src/pack", 1),

@@ -80,6 +80,7 @@ fn stale_reads_without_a_fault_suggest_a_weaker_promise_which_holds() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_missing_fsync_loses_a_write_unless_power_failures_are_left_out() {
     let Some(lab) = with_store("no-sync") else { return };
     let said = cluster(&lab, "--seeds 2 --promise durable --no-shrink", &HTTP);
@@ -111,11 +112,13 @@ fn requests_may_be_in_the_protocol_of_redis() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn requests_may_be_commands() {
     assert_finds("stale", &["--put", "./store ask {port} SET {key} {value}", "--get", "./store ask {port} GET {key}"]);
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn compare_and_set_is_checked() {
     assert_finds("lossy-cas", &[&HTTP[..], &["--cas", "POST /{key}/{old} {new}"]].concat());
 }

@@ -12,6 +12,7 @@ const COMPOSE: &str = "services:
 ";
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_compose_file_takes_its_published_ports_or_one_port_for_all() {
     let Some(lab) = with_store("") else { return };
     lab.write("compose.yaml", COMPOSE);
@@ -34,6 +35,7 @@ fn a_procfile_may_have_comments_crlf_continued_lines_and_variables() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_secret_reaches_the_nodes_but_no_output() {
     const SECRET: &str = "k3y-of-the-store-91";
     let Some(lab) = with_store("stale") else { return };

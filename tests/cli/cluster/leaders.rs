@@ -104,7 +104,7 @@ fn a_node_can_join_by_a_flag_and_one_that_would_found_a_new_store_stays() {
 fn commands_that_do_not_work_are_errors() {
     let Some(lab) = with_raft("") else { return };
     assert_says(&cluster(&lab, "", &MEMBERS[..2]), 2, &["--add"]);
-    let with = |remove, add| cluster(&lab, "", &["--remove", remove, "--add", add]);
+    let with = |remove, add| cluster(&lab, "--print", &["--remove", remove, "--add", add]);
     assert_says(&with("./raft remove {leader}", "true"), 2, &["--remove", "must name the node"]);
     assert_says(
         &with("echo no {port}; exit 4", "true"),

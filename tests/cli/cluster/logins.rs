@@ -112,6 +112,7 @@ fn a_request_in_another_protocol_is_said_to_have_gone_by_that_of_redis() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn lines_get_the_home_directory_and_the_variables_that_they_name() {
     let Some(lab) = with_store("") else { return };
     let home = Sandbox::new();

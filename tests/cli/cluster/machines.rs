@@ -57,6 +57,7 @@ fn each_node_and_each_start_has_another_process_id() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn files_keep_their_modes_and_existing_data_gets_a_note() {
     let Some(lab) = with_lines("[ $(stat -c %a data) = 700 ] && exec $STORE") else { return };
     fs::create_dir(lab.path("data")).unwrap();
@@ -78,6 +79,7 @@ fn a_line_may_fork_into_the_background_and_ends_with_its_last_process() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_port_may_open_late_or_after_the_setup() {
     let Some(lab) = with_store("") else { return };
     for (wait, setup) in [
@@ -123,6 +125,7 @@ fn a_published_port_may_mean_something_else_in_the_containers() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_panic_is_quoted_if_its_node_keeps_running() {
     let Some(lab) = with_lines("echo 'panic: no snapshot'; exec $STORE") else { return };
     let warning = "a node logged a panic or a traceback, and kept running";
@@ -146,6 +149,7 @@ fn a_node_may_refuse_a_damaged_file() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_flood_or_a_leak_is_a_finding_that_replays() {
     for (program, what) in [
         ("dd if=/dev/zero bs=1M", "has printed more than 64 MiB"),

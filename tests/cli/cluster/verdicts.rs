@@ -32,6 +32,7 @@ fn a_store_whose_errors_have_the_status_200_holds_without_a_warning() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_slow_failover_is_waited_for_and_so_is_the_loss_after_it() {
     let Some(lab) = with_replicas("primary") else { return };
     let said = one_seed(&lab, "--promise durable");
@@ -47,11 +48,12 @@ fn a_pass_counts_its_failovers() {
     assert_says(
         &one_seed(&lab, ""),
         0,
-        &["the node that acknowledges writes", " failovers; 9 of the 10 mixtures of faults not tried"],
+        &["the node that acknowledges writes", " failovers; 10 of the 11 mixtures of faults not tried"],
     );
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_fixed_primary_gets_a_warning_and_fails_if_a_failover_is_promised() {
     let Some(lab) = with_store("") else { return };
     assert_says(&one_seed(&lab, ""), 0, &["no failover: nothing was served without node0;", "; no failover"]);
@@ -121,6 +123,7 @@ fn an_unrecognised_answer_is_shown_and_accuses_nobody() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_refusal_that_looks_like_an_acknowledgement_needs_an_option() {
     let Some(lab) = with_replicas("counter") else { return };
     assert_says(&one_seed(&lab, ""), 2, &["--put", "got the answer `200 503`", "--acknowledged REGEX"]);

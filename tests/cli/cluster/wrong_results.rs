@@ -71,6 +71,7 @@ fn without_reports_it_has_the_nodes_and_the_faults_but_no_cause() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_lost_write_is_shown_with_the_power_failure_before_its_read() {
     let Some(lab) = with_store("no-sync") else { return };
     let said = cluster(&lab, "--seeds 1 --from 4 --no-shrink --no-reports --promise durable", &HTTP);
@@ -79,6 +80,7 @@ fn a_lost_write_is_shown_with_the_power_failure_before_its_read() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_value_that_nobody_wrote_is_called_that() {
     let Some(lab) = with_store("") else { return };
     let get = "./store ask {port} GET {key} | sed s/n000/n700/";

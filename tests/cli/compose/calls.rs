@@ -240,6 +240,7 @@ assert os.environ['FIXED'] or holds != [35] * 8 + [2, 3, 4, 5]";
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_long_suite_shows_a_violation_before_it_is_recorded() {
     if require(PYTHON) {
         let lab = with_store("long.py", ", x-seedstorm: {exempt: kill}");

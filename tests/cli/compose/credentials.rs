@@ -39,6 +39,7 @@ fn drawn(seed: u64) -> Value {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn drawn_credentials_are_in_no_output_and_the_race_still_replays() {
     if !require("/usr/lib/postgresql") || !require("/usr/lib/python3/dist-packages/psycopg2") {
         return;

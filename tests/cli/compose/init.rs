@@ -4,6 +4,7 @@ use super::{assert_has, expect, project};
 use crate::require::require;
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn it_proposes_commands_for_postgres_redis_and_a_dockerfile() {
     if !require("/usr/lib/postgresql") || !require("/usr/bin/redis-server") {
         return;

@@ -167,6 +167,7 @@ fn undecoded_connections_give_what_can_be_known() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn by_default_each_dependency_is_varied_and_shards_give_the_same_results() {
     let lab = application("1 0 /sum/2 /pay");
     let command = "sweep --seeds 1 --jobs 1 --metric calls_to_store";

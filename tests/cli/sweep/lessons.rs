@@ -141,6 +141,7 @@ fn what_the_runs_do_not_show_is_said() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn the_options_that_a_note_advises_can_be_added_to_the_command() {
     let recovery = "--vary crashes=0,30 --set run_for=2s --metric recovery.p50";
     let protocols =

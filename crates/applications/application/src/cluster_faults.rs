@@ -101,9 +101,20 @@ fn make_dense(scenario: &mut Scenario) {
     }
 }
 
-fn has_exempt_server(application: &Application) -> bool {
+/// Any server may come to lead, so no fault is aimed at the leader if one is exempt.
+fn mixture_of(mixtures: &Mixtures, scenario: &Scenario, seed: Seed) -> Result<Mixture, ScenarioError> {
+    let (mixture, application) = (mixtures.of_seed(seed), Application::of(scenario)?);
     let servers = application.shared_settings().server_nodes(&application.layout);
-    !servers.into_iter().all(|node| is_exposed(application.service(node), "partition"))
+    let may_aim = servers.into_iter().all(|node| is_exposed(application.service(node), "partition"));
+    let is_aimed = !matches!(mixture, Mixture::Random(_) | Mixture::Dense);
+    Ok(if is_aimed && !may_aim { Mixture::Random(seed.0 % RANDOM) } else { mixture })
+}
+
+/// Delays the threads of these servers in some seeds.
+fn jitter(servers: &[&Service], groups: &[&String], seed: Seed) -> Option<(String, Value)> {
+    let is_busy = seed.0 > 0 && RngKey::new(seed).fold_in_str("busy machine").stream().below(JITTER_EVERY) == 0;
+    let is_allowed = servers.iter().all(|server| is_exposed(server, "jitter")) && !groups.is_empty();
+    (is_busy && is_allowed).then(|| ("jitter".to_owned(), json!({ "who": { "group": groups } })))
 }
 
 /// Replaces the level `cluster` with the faults of this seed. Returns whether the scenario has changed.
@@ -117,12 +128,7 @@ pub fn narrow(scenario: &mut Scenario, seed: Seed) -> Result<bool, ScenarioError
         return Ok(false);
     }
     let mixtures = Mixtures::of(stored::read(&scenario.params)?.rehearsal.as_deref());
-    let mixture = match mixtures.of_seed(seed) {
-        mixture @ (Mixture::Random(_) | Mixture::Dense) => mixture,
-        // Any server may come to lead, also one that is exempt.
-        _ if has_exempt_server(&Application::of(scenario)?) => Mixture::Random(seed.0 % RANDOM),
-        mixture => mixture,
-    };
+    let mixture = mixture_of(&mixtures, scenario, seed)?;
     cluster_machines::choose(scenario, seed, mixture == Mixture::Random(0))?;
     if mixture == Mixture::Dense {
         make_dense(scenario);
@@ -162,10 +168,7 @@ pub fn narrow(scenario: &mut Scenario, seed: Seed) -> Result<bool, ScenarioError
     let has_restarts =
         matches!(mixture, Mixture::Random(_)) && ["crash", "kill"].iter().any(|it| kinds.contains_key(*it));
     kinds.insert("anchored".to_owned(), if has_restarts { "50%" } else { "0%" }.into());
-    let is_busy = seed.0 > 0 && RngKey::new(seed).fold_in_str("busy machine").stream().below(JITTER_EVERY) == 0;
-    if is_busy && servers.iter().all(|server| is_exposed(server, "jitter")) && !groups.is_empty() {
-        kinds.insert("jitter".to_owned(), json!({ "who": { "group": groups } }));
-    }
+    kinds.extend(jitter(&servers, &groups, seed));
     if let Value::Object(stated) = json::to_value(&scenario.faults) {
         kinds.extend(stated);
     }

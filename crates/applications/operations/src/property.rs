@@ -20,9 +20,9 @@ use seedstorm_model::protocol::ParamError;
 use crate::call::{Call, history_op};
 use crate::checker::Checker;
 use crate::checker_command::Confinement;
-use crate::isolation::{IsolationPromise, check_commits};
 use crate::judge::{Judge, excerpt, unanswered_finals};
 use crate::params::Params;
+use crate::transaction_checks::{IsolationPromise, check_commits};
 use crate::{access, conflict};
 
 /// How the history of a scenario is judged.

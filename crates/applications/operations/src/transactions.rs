@@ -1,7 +1,7 @@
 //! The workload that tests a database: transactions that read lists and append to them.
 //!
-//! Clients use a window of keys that moves with time. So lists stay short, and new rows are inserted all the time, which
-//! some bugs need. After the faults, clients read each list that has a committed append.
+//! Clients use a window of keys that moves with time. So lists stay short, and new rows are inserted all the time,
+//! which some bugs need. After the faults, clients read each list that has a committed append.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -24,7 +24,7 @@ const HOW_TO_JOIN: &str = "if a wiped node needs another start line, put $REJOIN
 enum Stage {
     Waiting,
     Changing,
-    RemovingInVain(Time),
+
     Settling(Time),
     Examining,
     Recovering(Time),
@@ -69,6 +69,36 @@ impl ChangeRehearsal {
         agenda.mistake.get_or_insert(ScenarioError::new(format!("params.{}", change.field()), message));
     }
 
+    /// Tries a removal while no server reaches another.
+    fn remove_in_vain(
+        &mut self,
+        application: &Application,
+        membership: &mut Membership,
+        leader: Option<NodeId>,
+        agenda: &mut Agenda,
+    ) {
+        let Step { node, limit, .. } = self.step;
+        match self.stage {
+            Stage::Settling(_) if membership.has_removed(node) => {
+                let message = format!(
+                    "the command has exited with 0 for {} while no node could reach another, so that cannot mean that \
+                     the removal is committed; let it fail on an error, as `curl -f` and `redis-cli -e` do",
+                    application.service(node).name
+                );
+                agenda.mistake.get_or_insert(ScenarioError::new(format!("params.{}", Change::Remove.field()), message));
+            }
+            Stage::Settling(until) if agenda.has_come(until) => agenda.actions.push(Action::Finish),
+            Stage::Settling(_) => {}
+            _ => {
+                let servers = application.shared_settings().server_nodes(&application.layout).into_iter();
+                agenda.actions.push(Action::Cut(servers.flat_map(|it| isolation(application, it, false)).collect()));
+                let begun = membership.begin(&[node].into_iter().collect(), leader, agenda);
+                self.stage = Stage::Settling(if begun.is_ok() { agenda.now + limit } else { agenda.now });
+                agenda.wake(agenda.now);
+            }
+        }
+    }
+
     pub(super) fn work(
         &mut self,
         application: &Application,
@@ -85,21 +115,7 @@ impl ChangeRehearsal {
                 services.reboot(node, true, now, agenda);
                 self.stage = Stage::Settling(now + limit);
             }
-            Stage::Waiting if kind == StepKind::RemoveInVain => {
-                let servers = application.shared_settings().server_nodes(&application.layout).into_iter();
-                agenda.actions.push(Action::Cut(servers.flat_map(|it| isolation(application, it, false)).collect()));
-                let begun = membership.begin(&[node].into_iter().collect(), leader, agenda);
-                self.stage = Stage::RemovingInVain(if begun.is_ok() { now + limit } else { now });
-            }
-            Stage::RemovingInVain(_) if membership.has_removed(node) => {
-                let message = format!(
-                    "the command has exited with 0 for {name} while no node could reach another, so that cannot mean that \
-                     the removal is committed; let it fail on an error, as `curl -f` and `redis-cli -e` do"
-                );
-                agenda.mistake.get_or_insert(ScenarioError::new(format!("params.{}", Change::Remove.field()), message));
-                return;
-            }
-            Stage::RemovingInVain(until) if agenda.has_come(until) => return agenda.actions.push(Action::Finish),
+            _ if kind == StepKind::RemoveInVain => return self.remove_in_vain(application, membership, leader, agenda),
             Stage::Waiting => {
                 membership.deadline = Some(now + limit);
                 let begun = membership.begin(&[node].into_iter().collect(), leader, agenda);
@@ -135,7 +151,7 @@ impl ChangeRehearsal {
                 let why = format!("the store did not recover after {name} was added; missing {missing}");
                 return Self::fail(Change::Add, &why, agenda);
             }
-            Stage::RemovingInVain(_) | Stage::Settling(_) | Stage::Recovering(_) => return,
+            Stage::Settling(_) | Stage::Recovering(_) => return,
         }
         agenda.wake(now);
     }

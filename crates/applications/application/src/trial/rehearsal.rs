@@ -23,6 +23,8 @@ const SHORT_CUT: [Span; 2] = [Span::secs(1), Span::secs(5)];
 const LONG_CUT: [Span; 2] = [Span::secs(15), Span::secs(90)];
 /// How long a change of membership may take, and the recovery after it.
 const CHANGE_WITHIN: Span = Span::secs(40);
+/// How long a removal that cannot succeed is tried. That allows for a few commands that hang.
+const TRIES_IN_VAIN: Span = Span::secs(20);
 /// No step takes longer, because the clients give up before.
 const LONGEST_STEP: Span = Span::secs(3_600);
 
@@ -152,7 +154,7 @@ impl Rehearser<'_> {
         }
         // One of two servers may commit the removal of the other by itself, and so may a fixed primary.
         if servers.len() > 2 && self.known.failover_time().is_some() {
-            self.step(Step { limit: SHORT_CUT[1], ..step(StepKind::RemoveInVain, server) })?.outcome?;
+            self.step(Step { limit: TRIES_IN_VAIN, ..step(StepKind::RemoveInVain, server) })?.outcome?;
         }
         self.known.replaced = Some(server.name.clone());
         let limit = SHORT_CUT[1] + self.known.failover_time().unwrap_or_default();

@@ -25,7 +25,8 @@ impl Telling<'_> {
         AnswerLine { at: *sent, kind, who, text, contrast, details, depth, parent, rank, is_background }
     }
 
-    /// Begins an answer with the transactions and their dependencies, and gives it their statements in the order of time.
+    /// Begins an answer with the transactions and their dependencies, and gives it their statements in the order of
+    /// time.
     pub(super) fn add_anomaly(&self, found: &Anomaly, evidence: &Evidence, answer: &mut Answer) {
         let servers = |run: &TransactionRun| {
             // A final read asks each server, with one statement.

@@ -67,9 +67,9 @@ pub(crate) struct Args {
     /// The user to whom --password belongs
     #[arg(long, value_name = "NAME", requires = "password")]
     pub(super) user: Option<String>,
-    /// What the store promises: `linearizable`, the default, or `durable`, which allows stale reads and checks only that
-    /// no acknowledged write is lost. With --sql, it is a level of `history --level`, by default that of --isolation;
-    /// `repeatable-read` is checked as snapshot isolation
+    /// What the store promises: `linearizable`, the default, or `durable`, which allows stale reads and checks only
+    /// that no acknowledged write is lost. With --sql, it is a level of `history --level`, by default that of
+    /// --isolation; `repeatable-read` is checked as snapshot isolation
     #[arg(long)]
     pub(super) promise: Option<String>,
     /// The time within which the store promises to serve without any one node, such as 5s. `none` says that it does not

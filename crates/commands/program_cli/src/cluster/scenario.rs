@@ -195,8 +195,8 @@ impl Cluster {
         if self.has_ports() {
             args.workload(&mut yaml);
         }
-        // Timeouts that were chosen on localhost may allow for little more. Transactions need less, so that many of them
-        // interleave, and because a database may sync a thousand files after a crash.
+        // Timeouts that were chosen on localhost may allow for little more. Transactions need less, so that many of
+        // them interleave, and because a database may sync a thousand files after a crash.
         let [latency, sync] =
             if args.sql.is_some() { [["20us", "100us"]; 2] } else { [["100us", "1ms"], ["1ms", "10ms"]] };
         yaml.entry(0, "network", json!({ "latency": latency }));

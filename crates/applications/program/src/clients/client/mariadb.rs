@@ -17,7 +17,8 @@ const ABILITIES: u32 = 0x8_8201;
 const WITH_DATABASE: u32 = 8;
 const NATIVE: &str = "mysql_native_password";
 const CACHING: &str = "caching_sha2_password";
-/// What the second plugin sends if it knows the password, and if it needs it. Without TLS, the client then asks for a key.
+/// What the second plugin sends if it knows the password, and if it needs it. Without TLS, the client then asks for a
+/// key.
 const IS_CACHED: u8 = 3;
 const IS_UNCACHED: u8 = 4;
 const ASK_FOR_KEY: u8 = 2;

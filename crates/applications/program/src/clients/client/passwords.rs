@@ -17,10 +17,13 @@ const SHA1: usize = 20;
 const MOST_ROUNDS: u32 = 1_000_000;
 const LONGEST_KEY: usize = 4_096;
 
+/// A salt, and a number of rounds.
+type Salting = (Vec<u8>, u32);
+
 pub(super) struct Password {
     text: String,
-    /// Its keys for SCRAM, by their salt and their number of rounds. Each takes milliseconds.
-    salted: RefCell<BTreeMap<(Vec<u8>, u32), [u8; 32]>>,
+    /// Its keys for SCRAM. Each takes milliseconds.
+    salted: RefCell<BTreeMap<Salting, [u8; 32]>>,
 }
 
 /// Combines bytes with a mask, which is repeated if it is shorter.
@@ -97,8 +100,7 @@ impl Password {
             BASE64_STANDARD.decode(field("s=")?).ok()?,
             field("i=")?.parse().ok().filter(|&rounds| rounds <= MOST_ROUNDS)?,
         );
-        let derive =
-            |(salt, rounds): &(Vec<u8>, u32)| pbkdf2::pbkdf2_hmac_array::<Sha256, 32>(self.bytes(), salt, *rounds);
+        let derive = |(salt, rounds): &Salting| pbkdf2::pbkdf2_hmac_array::<Sha256, 32>(self.bytes(), salt, *rounds);
         let key = hmac(self.salted.borrow_mut().entry((salt, rounds)).or_insert_with_key(derive), "Client Key");
         let answer = format!("c=biws,r={}", field("r=")?);
         let signature = hmac(&hash::<Sha256>(&[&key]), &format!("{first},{challenge},{answer}"));

@@ -304,9 +304,9 @@ impl Operation<'_> {
         self.reply_with(value.as_deref())
     }
 
-    /// Asks all servers for an acknowledged write. It is safe once all that answer reads have it. When the time for that
-    /// is up, it is lost if none has it, and otherwise the others are behind. Returns what those have read that have it
-    /// and those that lack it, or `None` if it is too early to tell.
+    /// Asks all servers for an acknowledged write. It is safe once all that answer reads have it. When the time for
+    /// that is up, it is lost if none has it, and otherwise the others are behind. Returns what those have read that
+    /// have it and those that lack it, or `None` if it is too early to tell.
     pub(super) async fn search_all<T>(&self, read: impl AsyncFn(usize) -> Holding<T>) -> Option<[Vec<T>; 2]> {
         let Store { ending, standings, channel, .. } = self.store;
         let is_time_up = ending.deadline.get().is_none_or(|deadline| self.store.now() >= deadline);
