@@ -7,6 +7,8 @@ use super::{assert_says, run};
 use crate::lab::{ProgramOutput, Sandbox};
 use crate::require::require;
 
+const ANOMALY: &str =
+    "--ports 5432 --isolation read-committed --promise repeatable-read --seeds 1 --from 1 --no-reports";
 const PASSWORD: &str = "c0rrect-h@rse";
 /// Gives the user `app` that password and a database, and admits `tls` only with TLS.
 const ACCOUNTS: &str = r#"psql -h /tmp -U postgres -c "CREATE USER app PASSWORD 'c0rrect-h@rse'" -c 'CREATE DATABASE shop OWNER app'
@@ -35,15 +37,21 @@ fn cluster(lab: &Sandbox, options: &str, more: &[&str]) -> ProgramOutput {
 }
 
 #[test]
-fn an_anomaly_has_its_transactions_and_their_sql_and_replays_with_a_password_that_is_not_stored() {
+fn an_anomaly_has_its_transactions_and_their_sql() {
     let Some(lab) = with_postgres("db: ./postgres.sh 5432") else { return };
-    lab.write("accounts.sh", ACCOUNTS);
-    let options = "--ports 5432 --isolation read-committed --promise repeatable-read --seeds 1 --from 1 --no-reports";
-    let said = cluster(&lab, options, &["--sql", "postgres://app:c0rrect-h%40rse@/shop", "--setup", "sh accounts.sh"]);
+    let said = cluster(&lab, &format!("{ANOMALY} --sql postgres --recheck-every 0"), &[]);
     let (promise, begin) =
         ("repeatable-read, checked as snapshot-isolation", "-> db: BEGIN ISOLATION LEVEL READ COMMITTED");
     assert_says(&said, 1, &["VIOLATED: isolation", "G-single", " on db, from ", "to it (rw)", promise, begin]);
-    assert_says(&said, 1, &["in another process: identical"]);
+}
+
+#[test]
+#[ignore = "slow; `.ci/run all` runs it"]
+fn a_run_with_a_password_repeats_and_does_not_store_it() {
+    let Some(lab) = with_postgres("db: ./postgres.sh 5432") else { return };
+    lab.write("accounts.sh", ACCOUNTS);
+    let said = cluster(&lab, ANOMALY, &["--sql", "postgres://app:c0rrect-h%40rse@/shop", "--setup", "sh accounts.sh"]);
+    assert_says(&said, 1, &["VIOLATED: isolation", "in another process: identical"]);
     let file = "failures/Procfile-program-isolation-1.reproducer.json";
     assert!(![lab.read(file), said.out, said.err].concat().contains("c0rrect"));
     assert_says(&run(&lab, "replay", &[file]), 2, &["SEEDSTORM_PASSWORD"]);
