@@ -103,6 +103,10 @@ pub fn chart_specs(results: &Results) -> Vec<ChartSpec> {
     } else {
         let mut figures = figures_without_chart(results);
         if design.charts.is_empty() && design.metrics.is_empty() {
+            // For a database, the commits already say how often it serves.
+            let has_transactions =
+                design.scenario(0).is_ok_and(|it| it.value()["workload"]["transactions"].is_object());
+            figures.retain(|figure| !has_transactions || figure != AVAILABILITY && figure != UPTIME);
             figures = most_telling(results, figures, &Vec::from_iter(0..design.vary.len()), USUAL_CHARTS);
         }
         for figure in figures {
