@@ -54,8 +54,9 @@ pub struct StoredCase {
 
 /// What has become of a stored broken call in the project as it is now.
 pub enum Renewed {
-    /// The run that breaks the same call now. A run without a broken call stays as it is.
-    Aimed(Box<(Scenario, FaultPlan)>),
+    /// The run that breaks the same call now. A run without a broken call stays as it is. The notes say what has
+    /// changed.
+    Aimed(Box<(Scenario, FaultPlan)>, Vec<String>),
     /// There is no such run.
     Gone {
         /// The reason.
@@ -80,7 +81,7 @@ pub trait ProjectChanges: Sync {
         plan: &FaultPlan,
         _stop: &AtomicBool,
     ) -> Result<Renewed, ScenarioError> {
-        Ok(Renewed::Aimed(Box::new((scenario.clone(), plan.clone()))))
+        Ok(Renewed::Aimed(Box::new((scenario.clone(), plan.clone())), Vec::new()))
     }
 
     /// When faults may strike today. Returns `None` unless that follows a test.
@@ -122,18 +123,19 @@ pub fn check(
 ) -> Result<Option<CheckedCase>, ScenarioError> {
     let failure = StoredFailure::of(&stored);
     let (file, was) = (stored.file.clone(), failure.property().map(str::to_owned));
-    let mut is_reaimed = false;
+    let (mut is_reaimed, mut notes) = (false, Vec::new());
     let is_broken_call = runner.testing(&stored.scenario).is_stepped;
     if is_broken_call {
         match PROJECT_CHANGES.get().renew(runner, &stored.scenario, &stored.plan, stop)? {
-            Renewed::Aimed(aimed) => {
+            Renewed::Aimed(aimed, changes) => {
+                notes = changes;
                 is_reaimed = aimed.0 != stored.scenario || aimed.1 != stored.plan;
                 (stored.scenario, stored.plan) = *aimed;
             }
             Renewed::Gone { why, is_error: true } => return Err(ScenarioError::new("", why)),
             Renewed::Gone { why, .. } => {
                 let now = CorpusStatus::Stale { reason: why, remedy: tally::REPLACE_FILE.to_owned() };
-                let case = CorpusCase { file, was, now, search: None, notes: Vec::new() };
+                let case = CorpusCase { file, was, now, search: None, notes };
                 return Ok(Some(CheckedCase { case, as_stored: None, failing_variation: None }));
             }
             Renewed::Stopped => return Ok(None),
@@ -154,7 +156,7 @@ pub fn check(
         return Ok(None);
     }
     let now = tally.status(stored.scenario.broke_in)?;
-    let case = CorpusCase { file, was, now, search: Some(tally.counts), notes: Vec::new() };
+    let case = CorpusCase { file, was, now, search: Some(tally.counts), notes };
     Ok(Some(CheckedCase { case, as_stored: Some(as_stored), failing_variation: tally.failing_variation }))
 }
 

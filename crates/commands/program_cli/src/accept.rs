@@ -2,6 +2,7 @@
 //!
 //! They come from the setting `accept`, and from a text file that has one name on each line.
 
+use std::collections::BTreeSet;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
@@ -23,6 +24,9 @@ const FILE_NAME: &str = ".seedstorm-accept";
 const HEADER: &str = "# `seedstorm test` does not fail for these known findings. Each line names one.\n\
     # A comment begins with # at the start of a line, or after two spaces.\n";
 
+/// The entries before this line may be older than some rules, and so also accept the rules that have replaced theirs.
+const EXACT: &str = "# Each entry below accepts only the rule that it names.";
+
 const EXAMPLE: &str = "\"lost_work DELETE /carts/#\" or \"flaky_test NAME\"";
 
 const METHODS: [&str; 8] = ["DELETE", "GET", "HEAD", "OPTIONS", "PATCH", "POST", "PUBLISH", "PUT"];
@@ -36,6 +40,26 @@ pub(crate) struct AcceptEntry {
     pub(crate) place: String,
     /// What the runs have shown about it.
     pub(crate) state: AcceptState,
+    /// Whether it follows the line that limits entries to their own rules.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_exact: bool,
+}
+
+impl AcceptEntry {
+    fn is_among(&self, mut names: impl Iterator<Item = String>) -> bool {
+        names.any(|name| normalised(&name) == self.name)
+    }
+
+    /// Whether it names a table that this race damages, and so accepts all races on that table.
+    pub(crate) fn covers_by_table(&self, finding: &CallFinding) -> bool {
+        self.is_among(finding.names_of_tables())
+    }
+
+    pub(crate) fn covers(&self, finding: &CallFinding) -> bool {
+        self.is_among(finding.names())
+            || self.covers_by_table(finding)
+            || !self.is_exact && self.is_among(finding.former_names())
+    }
 }
 
 /// Whether a known finding still occurs.
@@ -65,7 +89,11 @@ pub(crate) fn lists(entries: &[AcceptEntry], name: &str) -> bool {
 
 /// Whether one of these entries has a name of this finding.
 pub(crate) fn lists_finding(entries: &[AcceptEntry], finding: &CallFinding) -> bool {
-    finding.names().any(|name| lists(entries, &name))
+    // Most entries are about other routes, and a search asks this for each of its findings.
+    let names = BTreeSet::from_iter(
+        finding.names().chain(finding.names_of_tables()).chain(finding.former_names()).map(|name| normalised(&name)),
+    );
+    entries.iter().any(|entry| names.contains(&entry.name) && entry.covers(finding))
 }
 
 /// Whether these entries accept that a test fails with some seeds.
@@ -100,7 +128,7 @@ fn entry(name: &str, at: ScenarioError) -> Result<AcceptEntry, ScenarioError> {
         return Err(ScenarioError { message, ..at });
     }
     let line = at.place.map_or_else(String::new, |(line, _)| format!(":{line}"));
-    Ok(AcceptEntry { name, place: at.file.unwrap_or_default() + &line, state: AcceptState::Unchecked })
+    Ok(AcceptEntry { name, place: at.file.unwrap_or_default() + &line, state: AcceptState::Unchecked, is_exact: false })
 }
 
 /// Reads the setting `accept`. `error_at` makes an error from a path, such as `accept[1]`, and a message.
@@ -151,9 +179,16 @@ fn name_on(line: &str) -> String {
 }
 
 fn parse(file: &Path, text: &str) -> Result<Vec<AcceptEntry>, ScenarioError> {
-    let text = text.replace("\r\n", "\n");
-    let names = text.split(['\n', '\r']).map(name_on).zip(1..).filter(|(name, _)| !name.is_empty());
-    names.map(|(name, line)| entry(&name, ScenarioError { place: Some((line, 1)), ..error_in(file, "") })).collect()
+    let (mut entries, mut is_exact) = (Vec::new(), false);
+    for (line, number) in text.replace("\r\n", "\n").split(['\n', '\r']).zip(1..) {
+        is_exact |= line.contains(EXACT);
+        let name = name_on(line);
+        if !name.is_empty() {
+            let at = ScenarioError { place: Some((number, 1)), ..error_in(file, "") };
+            entries.push(AcceptEntry { is_exact, ..entry(&name, at)? });
+        }
+    }
+    Ok(entries)
 }
 
 /// Reads a file of known findings. One that does not exist has none.
@@ -167,7 +202,8 @@ pub(crate) fn read(file: &Path) -> Result<Vec<AcceptEntry>, ScenarioError> {
 fn edited(text: &str, added: &[String], removed: &[AcceptEntry]) -> String {
     let line_end = if text.contains("\r\n") { "\r\n" } else { "\n" };
     let kept = text.lines().flat_map(|line| line.split('\r')).filter(|line| !lists(removed, &name_on(line)));
-    kept.chain(added.iter().map(String::as_str)).flat_map(|line| [line, line_end]).collect()
+    let heading = (!added.is_empty() && !text.contains(EXACT)).then_some(EXACT);
+    kept.chain(heading).chain(added.iter().map(String::as_str)).flat_map(|line| [line, line_end]).collect()
 }
 
 /// Appends names to a file of known findings, and removes the lines of others. All other lines stay.
@@ -183,6 +219,8 @@ pub(crate) fn update(file: &Path, added: &[String], removed: &[AcceptEntry]) -> 
 
 #[cfg(test)]
 mod tests {
+    use seedstorm_oracle::results::Race;
+
     use super::*;
 
     #[test]
@@ -192,7 +230,32 @@ mod tests {
         let read: Vec<_> = entries.iter().map(|it| (it.name.as_str(), it.place.as_str())).collect();
         assert_eq!(read, [("lost_work PUT /a/#", "f:2"), ("flaky_test case #2", "f:4")]);
         let text = edited(text, &["failing_test b".to_owned()], &entries[..1]);
-        assert_eq!(text, "\u{feff}# ours\r\n\r\nflaky_test case #2  # slow\r\nfailing_test b\r\n");
+        assert_eq!(text, format!("\u{feff}# ours\r\n\r\nflaky_test case #2  # slow\r\n{EXACT}\r\nfailing_test b\r\n"));
+    }
+
+    #[test]
+    fn a_race_is_accepted_by_its_table_its_pair_or_an_old_entry_for_an_older_rule() {
+        let accepts = |other: &str, text: &str| {
+            let race = Race {
+                table: "t".into(),
+                other_route: other.into(),
+                other_tables: vec!["u".into()],
+                ..Race::default()
+            };
+            let finding = CallFinding {
+                rule: Rule::LostUpdate,
+                route: "PUT /a".into(),
+                race: Some(race),
+                ..CallFinding::default()
+            };
+            lists_finding(&parse(Path::new("f"), text).unwrap(), &finding)
+        };
+        assert!(accepts("PUT /b", "lost_update t") && accepts("PUT /b", "lost_update u"));
+        assert!(
+            accepts("PUT /b", "lost_update PUT /b with PUT /a") && !accepts("PUT /c", "lost_update PUT /b with PUT /a")
+        );
+        assert!(accepts("PUT /a", "race_loses_write PUT /a") && !accepts("PUT /b", "race_loses_write PUT /a"));
+        assert!(!accepts("PUT /a", &edited("", &["race_loses_write PUT /a".to_owned()], &[])));
     }
 
     #[test]

@@ -85,7 +85,7 @@ impl ProjectChanges for ProgramCampaigns {
         stop: &AtomicBool,
     ) -> Result<Renewed, ScenarioError> {
         Ok(match reaim(runner, scenario, plan, stop)? {
-            Reaimed::Aimed(run) => Renewed::Aimed(run),
+            Reaimed::Aimed(run, notes) => Renewed::Aimed(run, notes),
             Reaimed::Gone(gone) => Renewed::Gone { why: gone.to_string(), is_error: gone.is_error() },
             Reaimed::Stopped => Renewed::Stopped,
         })

@@ -4,6 +4,7 @@ pub(crate) mod accept_args;
 mod call_summary;
 pub(crate) mod calls;
 mod disturbance;
+mod finding_groups;
 mod progress;
 pub(crate) mod report;
 pub(crate) mod results;
@@ -54,8 +55,8 @@ use stages::suite::{FIRST_SEEDS, Suite, SuiteFaults};
 /// seeds. If there is no call to break, the seeds get all the time.
 ///
 /// The exit code is 0 if nothing has failed, even if the verdict is INCOMPLETE. It is 1 if a rule is violated or a test
-/// can fail, 3 for a liveness violation, and 5 if nothing was tested. Warnings, accepted findings, and tests that only
-/// fail with an injected error do not change it.
+/// can fail, 3 for a liveness violation, 5 if nothing was tested, and 6 if --accept-all has not seen everything.
+/// Warnings, accepted findings, and tests that only fail with an injected error do not change it.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
     #[command(flatten)]
@@ -146,7 +147,7 @@ fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Resul
         let of_calls = results.scenarios.first().map_or(&[][..], |it| &SuiteResults::of(it).call_reports);
         open_first_report(of_calls, &results, console);
     }
-    args.outputs.report(Results { corpus, ..results }, console)
+    args.outputs.report(Results { corpus, is_corpus_only: args.corpus_only, ..results }, console)
 }
 
 impl Args {

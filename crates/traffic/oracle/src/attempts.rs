@@ -19,10 +19,10 @@ use crate::experiment::{Experiment, FULL_FREEZE, Procedure, REPEATED_OUTAGES, SH
 use crate::points::{Occurrence, Point, points};
 use crate::record::{Step, StepCall, is_http, is_mutating};
 use crate::reference::{Reference, is_sql};
-use crate::results::{AttemptEnd, AttemptResult, CallResults, Injection, PointResult, Unjudged};
+use crate::results::{AttemptResult, CallResults, Injection, PointResult, Unjudged};
 use crate::write_routes::write_routes;
 use order::Pass;
-pub use scripts::{Hold, Plan};
+pub use scripts::{Hold, Look, Plan};
 use scripts::{Race, later_reads};
 
 /// At one in this many points, all later tests run in the last pass if the application hides the fault.
@@ -79,13 +79,7 @@ impl Schedule {
         let earlier = attempts.iter().filter(|it| it.fault == fault).count();
         let key = content_hash(&([route, status, caller, callee, name], is_empty, fault.name(), earlier));
         let (place, (is_thorough, shard_key, race, signal)) = ((point, attempts.len()), Default::default());
-        attempts.push(AttemptResult {
-            fault,
-            end: AttemptEnd::NotTried,
-            excused: 0,
-            awaits_last_pass: false,
-            blind_spot: None,
-        });
+        attempts.push(AttemptResult::new(fault));
         self.attempts.push(Attempt { place, step, fault, call, nth, pass, is_thorough, key, shard_key, race, signal });
         self.attempts.last_mut().expect("it has just been added")
     }
@@ -297,7 +291,7 @@ pub fn keep_races(attempts: &mut Vec<Attempt>, results: &mut CallResults) {
     }
     let racing: BTreeSet<&String> = results.points.iter().map(|point| &point.route).collect();
     for route in results.write_routes.iter_mut().filter(|it| !racing.contains(&it.route)) {
-        route.obstacle.get_or_insert(Unjudged::NoRace);
+        route.obstacle = route.obstacle.filter(|it| !it.is_partial()).or(Some(Unjudged::NoRace));
     }
 }
 

@@ -40,7 +40,8 @@ impl<'a> Comparison<'a> {
     }
 
     /// Whether the step has told the test that its change was made.
-    pub(crate) fn claims_success(self) -> bool {
+    #[must_use]
+    pub fn claims_success(self) -> bool {
         self.step.is_mutating() && self.step.has_succeeded() && self.has_usual_answer()
     }
 

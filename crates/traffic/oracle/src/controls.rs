@@ -1,6 +1,7 @@
 //! Finds what a script may leave, from runs without its fault. The caller makes these runs.
 
 mod cells;
+mod records;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -92,7 +93,7 @@ impl Script {
 
     fn expected(&self, before: &State, alone: [&Played; 2], allowed: &[Played]) -> Result<Expected, NoControl> {
         let states: Vec<&State> = alone.into_iter().chain(allowed).map(|it| &it.state).collect();
-        let mut expected = self.cells(before, &states);
+        let mut expected = Expected { records: self.records(before, &states), ..self.cells(before, &states) };
         let control = |it: &Played| {
             let values = it.state.values_of(&expected).ok_or(NoControl::Unreadable)?;
             Ok(Control { answers: it.answers(), said: it.said.clone(), values })

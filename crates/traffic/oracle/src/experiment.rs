@@ -144,6 +144,9 @@ pub struct Usual {
     /// What its route has in common with others that differ only in names which the tests have invented.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub family: Option<Arc<str>>,
+    /// A hash of its calls, which identifies its route after a renaming.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub calls: Option<u32>,
     /// Its SQL writes, without bookkeeping. There are none if it overlaps with another request.
     pub writes: Vec<UsualWrite>,
     /// Whether services go on working for it after its answer.
@@ -229,6 +232,13 @@ impl Experiment {
             _ => return None,
         };
         Some(Self { rule: None, ..self.with_script(Script { order: Order::InTurn, ..script }) })
+    }
+
+    /// The routes of its step and of the other requests that it sends to change data.
+    #[must_use]
+    pub fn routes(&self) -> Vec<Arc<str>> {
+        let others = self.script().into_iter().flat_map(|script| &script.sends).filter_map(|it| it.other.as_ref());
+        [&self.route].into_iter().chain(others.map(|it| &it.route)).cloned().collect()
     }
 
     /// The requests that it has besides that of its step.

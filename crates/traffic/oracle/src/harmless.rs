@@ -3,7 +3,7 @@
 /// Why a difference is no violation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Harmless {
-    /// An audit log truthfully records both requests.
+    /// An audit log or a table of versions truthfully records both requests.
     Log,
     /// A revision only has to change.
     Revision,
@@ -82,12 +82,6 @@ pub(crate) fn is_position(column: &str) -> bool {
         || ends_with_word(column, "idx index ord order ordering ordinal place pos position priority rank weight")
 }
 
-pub(crate) fn is_log(table: &str) -> bool {
-    let name = table.to_ascii_lowercase();
-    ["activit", "audit", "changelog", "histor"].iter().any(|it| name.contains(it))
-        || has_word(table, "changes events journal log logs snapshot snapshots trail")
-}
-
 /// Whether a call only publishes a message, or asks for a token.
 pub(crate) fn is_repeatable(call: &str) -> bool {
     call.contains("PUBLISH ") || ends_with_word(call, "auth authenticate login token")
@@ -132,7 +126,6 @@ mod tests {
     #[test]
     fn names_are_judged_by_their_words() {
         assert!(is_revision("body.lockVersion") && is_revision("_rev") && !is_revision("revenue"));
-        assert!(is_log("django_admin_log") && is_log("AuditEntry") && !is_log("logins") && !is_log("catalog"));
         assert!(
             is_position("place")
                 && is_position("article_ord")

@@ -1,20 +1,21 @@
-//! What earlier commands have recorded and tried. It only orders the tests and the attempts, and never replaces one.
+//! What earlier commands have recorded, tried and judged. It orders the tests and the attempts, and never replaces one.
 
 mod test_map;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use seedstorm_base::rng::content_hash;
-use seedstorm_proxy::CallId;
 use seedstorm_wire::CallKind;
 use serde::{Deserialize, Serialize};
 
 use crate::attempts::Attempt;
 use crate::record::Step;
 use crate::reference::Reference;
+use crate::results::{Unjudged, WriteRoute};
+pub use test_map::SeenTest;
 use test_map::TestMap;
 
-/// What earlier commands have recorded and tried. It consists of hashes, and of the names of tests.
+/// What earlier commands have recorded and tried. It consists of hashes, and of the names of tests and routes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct History {
@@ -24,6 +25,9 @@ pub struct History {
     routes: BTreeMap<u64, Route>,
     #[serde(default)]
     tests: TestMap,
+    /// The write routes that were at least partly judged since their calls have changed.
+    #[serde(default)]
+    judged: BTreeMap<String, WriteRoute>,
     /// Whether the last one has ended before all its tests or runs were made.
     #[serde(default)]
     pub is_unfinished: bool,
@@ -40,6 +44,26 @@ struct Route {
     /// Whether it has an attempt that no command has made, or one that has failed.
     #[serde(default)]
     has_work_left: bool,
+}
+
+/// What a recording has shown of the routes and the tests.
+#[derive(Clone, Debug, Default)]
+pub struct Seen {
+    /// For the hash of each route, the id and the fingerprint of each of its calls.
+    pub routes: BTreeMap<u64, Vec<(u64, u64)>>,
+    /// The tests that have passed.
+    pub tests: Vec<SeenTest>,
+}
+
+/// What identifies an attempt in all commands.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Key {
+    /// The hash of its route.
+    pub route: u64,
+    /// A hash of its point and its fault.
+    pub attempt: u64,
+    /// The id of its call, unless it is in the first round, and so stands for any call of its route.
+    pub call: Option<u64>,
 }
 
 /// Why an attempt is made early or late. The most urgent reason is first.
@@ -106,33 +130,61 @@ impl JointCoverage {
 
 /// A hash for each call of a step, and one for its end. Before the answer, it covers the call before, so a
 /// moved call counts as new.
-fn fingerprints(reference: &Reference, step: &Step) -> Vec<(CallId, u64)> {
+fn fingerprints(reference: &Reference, step: &Step) -> Vec<(u64, u64)> {
     let (mut all, mut before, mut later) = (Vec::new(), None, BTreeSet::new());
     for call in step.activity.calls.iter().filter(|it| it.seen.call.kind != CallKind::Setup) {
         let names = [call.seen.caller, call.seen.callee].map(|node| reference.record.names.of(node));
         let own = content_hash(&(names, &call.seen.call.shape, call.is_in_transaction, call.is_background));
         if !call.is_background {
-            all.push((call.seen.id, content_hash(&(own, before.replace(own)))));
+            all.push((call.seen.id.0, content_hash(&(own, before.replace(own)))));
         } else if !reference.is_periodic(call) {
-            all.push((call.seen.id, own));
+            all.push((call.seen.id.0, own));
             later.insert(own);
         }
     }
-    all.push((step.request.id, content_hash(&(before, later))));
+    all.push((step.request.id.0, content_hash(&(before, later))));
     all
 }
 
-fn route_of(reference: &Reference, step: usize) -> u64 {
-    content_hash(reference.record.steps[step].route())
+fn route_of(reference: &Reference, step: &Step) -> u64 {
+    content_hash(reference.routes.of(step.route()))
+}
+
+impl Seen {
+    /// What this recording has shown.
+    #[must_use]
+    pub fn of(reference: &Reference) -> Self {
+        let mut routes: BTreeMap<u64, Vec<_>> = BTreeMap::new();
+        for step in &reference.record.steps {
+            routes.entry(route_of(reference, step)).or_default().extend(fingerprints(reference, step));
+        }
+        Self { routes, tests: test_map::passed_tests(reference) }
+    }
+}
+
+impl Key {
+    /// That of an attempt of this recording.
+    #[must_use]
+    pub fn of(reference: &Reference, attempt: &Attempt) -> Self {
+        let call = (!attempt.is_first_of_route()).then_some(attempt.call.id.0);
+        Self { route: route_of(reference, &reference.record.steps[attempt.step]), attempt: attempt.key, call }
+    }
 }
 
 impl History {
-    /// The calls of a run that are new, by their routes.
-    fn new_calls(&self, reference: &Reference) -> BTreeMap<u64, BTreeSet<CallId>> {
-        let mut new: BTreeMap<u64, BTreeSet<CallId>> = BTreeMap::new();
-        for (index, step) in reference.record.steps.iter().enumerate().filter(|_| self.knows_all_routes) {
-            let route = route_of(reference, index);
-            for (id, hash) in fingerprints(reference, step) {
+    /// The same when a further command begins.
+    #[must_use]
+    pub fn of_next_command(mut self) -> Self {
+        self.commands = self.commands.saturating_add(1);
+        self.judged.values_mut().for_each(|route| route.by_earlier_commands = true);
+        self
+    }
+
+    /// The ids of the calls that are new, by their routes.
+    fn new_calls(&self, seen: &Seen) -> BTreeMap<u64, BTreeSet<u64>> {
+        let mut new: BTreeMap<u64, BTreeSet<u64>> = BTreeMap::new();
+        for (&route, calls) in seen.routes.iter().filter(|_| self.knows_all_routes) {
+            for &(id, hash) in calls {
                 if !self.routes.get(&route).is_some_and(|known| known.calls.contains(&hash)) {
                     new.entry(route).or_default().insert(id);
                 }
@@ -143,23 +195,16 @@ impl History {
 
     /// The urgency of each of these attempts.
     #[must_use]
-    pub fn urgencies<'a>(&self, reference: &Reference, attempts: impl Iterator<Item = &'a Attempt>) -> Vec<Urgency> {
-        let new = self.new_calls(reference);
-        let urgency = |attempt: &Attempt| {
-            let route = route_of(reference, attempt.step);
-            match (new.get(&route), self.routes.get(&route)) {
-                (Some(calls), _) if attempt.is_first_of_route() || calls.contains(&attempt.call.id) => Urgency::NewCall,
+    pub fn urgencies(&self, seen: &Seen, attempts: impl Iterator<Item = Key>) -> Vec<Urgency> {
+        let (new, unknown) = (self.new_calls(seen), Route::default());
+        let urgency = |Key { route, attempt, call }: Key| {
+            let known = self.routes.get(&route).unwrap_or(&unknown);
+            match (new.get(&route), known.failed.get(&attempt)) {
+                (Some(calls), _) if call.is_none_or(|call| calls.contains(&call)) => Urgency::NewCall,
                 (Some(_), _) => Urgency::ChangedRoute,
-                (None, Some(known)) if known.failed.contains_key(&attempt.key) => {
-                    if known.failed[&attempt.key] {
-                        Urgency::FailedWhenRepeated
-                    } else {
-                        Urgency::Failed
-                    }
-                }
-                (None, known) => {
-                    known.and_then(|it| it.tried.get(&attempt.key)).map_or(Urgency::Untried, |&by| Urgency::Tried(by))
-                }
+                (None, Some(true)) => Urgency::FailedWhenRepeated,
+                (None, Some(false)) => Urgency::Failed,
+                (None, None) => known.tried.get(&attempt).map_or(Urgency::Untried, |&by| Urgency::Tried(by)),
             }
         };
         attempts.map(urgency).collect()
@@ -171,11 +216,6 @@ impl History {
     pub fn needless_tests(&self) -> Vec<String> {
         let has_any_work = self.routes.values().any(|route| route.has_work_left);
         self.tests.needless(&|route| !has_any_work || self.routes.get(&route).is_none_or(|it| it.has_work_left))
-    }
-
-    /// Adds tests that have ended after the last part of a recording, so that the next walk can go on behind them.
-    pub fn add_tests(&mut self, reference: &Reference) {
-        self.tests.add(reference, false);
     }
 
     /// The names of the tests that any command has seen.
@@ -191,54 +231,68 @@ impl History {
         self.needless_tests().len() < before
     }
 
-    /// Adds a command that has recorded the whole suite or a part. Returns what all commands have covered, unless it is
-    /// the first.
+    /// Adds a walk of the whole suite or of a part, and completes its write routes with what earlier ones have judged.
+    /// Returns what all commands have covered.
     pub fn add(
         &mut self,
-        reference: &Reference,
+        seen: &Seen,
         is_whole: bool,
-        attempts: &[(&Attempt, Trace)],
-    ) -> Option<JointCoverage> {
-        let (new, mut earlier) = (self.new_calls(reference), std::mem::take(&mut self.routes));
-        for (index, step) in reference.record.steps.iter().enumerate() {
-            let hash = route_of(reference, index);
-            let kept = || earlier.remove(&hash).filter(|_| !new.contains_key(&hash)).unwrap_or_default();
-            let route = self.routes.entry(hash).or_insert_with(kept);
-            route.calls.extend(fingerprints(reference, step).into_iter().map(|(_, hash)| hash));
+        mut attempts: Vec<(Key, Trace)>,
+        write_routes: &mut Vec<WriteRoute>,
+    ) -> JointCoverage {
+        let new = self.new_calls(seen);
+        let stays = |hash: &u64| !new.contains_key(hash) && (!is_whole || seen.routes.contains_key(hash));
+        self.routes.retain(|hash, _| stays(hash));
+        self.judged.retain(|name, _| stays(&content_hash(name)));
+        for (&hash, calls) in &seen.routes {
+            self.routes.entry(hash).or_default().calls.extend(calls.iter().map(|(_, hash)| hash));
         }
-        if !is_whole {
-            self.routes.append(&mut earlier);
-        }
-        self.tests.add(reference, is_whole);
-        let mut joint = JointCoverage { earlier_commands: self.commands, ..JointCoverage::default() };
-        self.commands = self.commands.saturating_add(1);
+        self.tests.add(&seen.tests, is_whole);
         self.knows_all_routes |= is_whole;
-        let mut changed = BTreeSet::new();
+        let mut joint = JointCoverage { earlier_commands: self.commands.saturating_sub(1), ..JointCoverage::default() };
         // Attempts in two tests can have the same key, and the one that has failed decides.
-        let mut attempts = attempts.to_vec();
-        attempts.sort_by_key(|(_, trace)| trace.violation.is_some());
-        let mut work_left = BTreeMap::new();
-        for (attempt, trace) in attempts {
-            let hash = route_of(reference, attempt.step);
+        attempts.sort_by_key(|(_, trace)| (!trace.is_tried, trace.violation.is_some()));
+        let (mut work_left, mut pairs_left) = (BTreeMap::new(), BTreeSet::new());
+        for (Key { route: hash, attempt, .. }, trace) in attempts {
             let route = self.routes.entry(hash).or_default();
             if let Some(needed_repetition) = trace.violation {
-                route.failed.insert(attempt.key, needed_repetition);
+                route.failed.insert(attempt, needed_repetition);
             } else if trace.is_finished {
-                route.failed.remove(&attempt.key);
+                route.failed.remove(&attempt);
             }
-            route.tried.extend(trace.is_tried.then_some((attempt.key, self.commands)));
-            let is_untried = (trace.is_required || trace.is_pair) && !route.tried.contains_key(&attempt.key);
+            route.tried.extend(trace.is_tried.then_some((attempt, self.commands)));
+            let is_tried = route.tried.contains_key(&attempt);
             let has_work = work_left.entry(hash).or_default();
-            *has_work |= is_untried || route.failed.contains_key(&attempt.key);
+            *has_work |= (trace.is_required || trace.is_pair) && !is_tried || route.failed.contains_key(&attempt);
             route.has_work_left = *has_work;
-            changed.extend(new.contains_key(&hash).then_some(hash));
-            joint.planned_runs += u64::from(trace.is_required);
-            joint.runs += u64::from(trace.is_required && route.tried.contains_key(&attempt.key));
+            pairs_left.extend((trace.is_pair && !is_tried).then_some(hash));
+            joint.planned_runs += u64::from(trace.is_required && is_whole);
+            joint.runs += u64::from(trace.is_required && is_whole && is_tried);
         }
-        if !is_whole {
-            (joint.runs, joint.planned_runs) = (0, 0);
+        self.judge(write_routes, is_whole.then_some(&pairs_left));
+        JointCoverage { changed_routes: work_left.keys().filter(|hash| new.contains_key(hash)).count() as u64, ..joint }
+    }
+
+    /// An unfinished search takes over what earlier ones have judged. Only a whole walk knows which routes have pairs
+    /// that no command has raced, and what keeps a route from being judged.
+    fn judge(&mut self, routes: &mut Vec<WriteRoute>, pairs_left: Option<&BTreeSet<u64>>) {
+        for route in routes.iter_mut() {
+            let is_final =
+                pairs_left.is_some() && (!self.is_unfinished || route.obstacle.is_some_and(|it| !it.is_partial()));
+            let earlier = self.judged.remove(&route.route).filter(|_| !is_final);
+            if let Some(earlier) = earlier.filter(|earlier| earlier.not_judged < route.not_judged) {
+                (route.not_judged, route.by_earlier_commands) = (earlier.not_judged, earlier.by_earlier_commands);
+            }
+            if let Some(left) = pairs_left.filter(|_| !is_final && route.is_at_least_partly_judged()) {
+                let why = left.contains(&content_hash(&route.route)).then_some(Unjudged::PairsLeft).or(route.obstacle);
+                route.by_earlier_commands |= why < route.not_judged;
+                route.not_judged = why;
+            }
         }
-        (joint.earlier_commands > 0).then_some(JointCoverage { changed_routes: changed.len() as u64, ..joint })
+        routes.extend(std::mem::take(&mut self.judged).into_values());
+        routes.sort_by(|one, other| one.route.cmp(&other.route));
+        let judged = routes.iter().filter(|route| route.is_at_least_partly_judged());
+        self.judged = judged.map(|route| (route.route.clone(), route.clone())).collect();
     }
 }
 
@@ -253,45 +307,38 @@ mod tests {
     const SUITE: &str = "POST /a -> 201; api>db UPDATE a; POST /b -> 201; api>db UPDATE b; api>db UPDATE c";
 
     /// Adds a command that has made the first attempts. One of them may have shown a violation.
-    fn add(history: &mut History, run: &str, made: usize, failed: Option<usize>) -> Option<JointCoverage> {
+    fn add(history: &mut History, run: &str, made: usize, failed: Option<usize>) -> JointCoverage {
         let reference = reference(run);
-        let all = Vec::from_iter(attempts(&reference, &Plain).0.into_iter().filter(|it| !it.is_pair()));
-        let trace = |(rank, attempt): (usize, &Attempt)| Trace {
-            is_pair: false,
-            is_required: !attempt.is_optional(),
-            is_tried: rank < made,
-            is_finished: rank < made,
-            violation: (Some(rank) == failed).then_some(false),
+        let all = attempts(&reference, &Plain).0.into_iter().filter(|it| !it.is_pair());
+        let traced = |(rank, attempt): (usize, Attempt)| {
+            let (is_required, is_tried) = (!attempt.is_optional(), rank < made);
+            let violation = (Some(rank) == failed).then_some(false);
+            (
+                Key::of(&reference, &attempt),
+                Trace { is_pair: false, is_required, is_tried, is_finished: is_tried, violation },
+            )
         };
-        history.add(&reference, true, &Vec::from_iter(all.iter().zip(all.iter().enumerate().map(trace))))
+        *history = history.clone().of_next_command();
+        history.add(&Seen::of(&reference), true, all.enumerate().map(traced).collect(), &mut Vec::new())
     }
 
     /// The urgencies of the single outages, in the order of their calls.
     fn outages(history: &History, run: &str) -> Vec<Urgency> {
         let reference = reference(run);
         let all = attempts(&reference, &Plain).0.into_iter().filter(|it| it.fault == Injection::Outage);
-        let by_call: BTreeMap<_, _> = all.map(|it| (it.call.id, it)).collect();
-        history.urgencies(&reference, by_call.values())
+        let by_call: BTreeMap<_, _> = all.map(|it| (it.call.id, Key::of(&reference, &it))).collect();
+        history.urgencies(&Seen::of(&reference), by_call.into_values())
     }
 
     #[test]
     fn commands_cover_a_suite_together_and_repeat_a_violation() {
         let mut history = History::default();
         assert_eq!(outages(&history, SUITE), [Untried; 3]);
-        assert_eq!(add(&mut history, SUITE, 2, Some(0)), None);
+        assert_eq!(add(&mut history, SUITE, 2, Some(0)).earlier_commands, 0);
         assert_eq!(outages(&history, SUITE), [Tried(1), Untried, Failed]);
-        let joint = add(&mut history, SUITE, 1, None).unwrap();
+        let joint = add(&mut history, SUITE, 1, None);
         assert_eq!((joint.earlier_commands, joint.changed_routes, joint.runs, joint.planned_runs), (1, 0, 2, 9));
         assert_eq!(outages(&history, SUITE), [Tried(1), Untried, Tried(2)]);
-    }
-
-    #[test]
-    fn the_next_walk_goes_on_behind_tests_that_reach_no_new_route() {
-        let (mut history, first) = (History::default(), "test a; POST /a -> 201; api>db UPDATE a; pass a");
-        add(&mut history, first, 0, None);
-        assert!(history.needless_tests().is_empty());
-        history.add_tests(&reference(&format!("{first}; test b; GET /a -> 200; pass b")));
-        assert_eq!(history.needless_tests(), ["b"]);
     }
 
     #[test]
@@ -311,7 +358,7 @@ mod tests {
         ] {
             assert_eq!(outages(&history, &edit(SUITE, old, new)), expected, "{new}");
         }
-        let joint = add(&mut history, &edit(SUITE, "UPDATE c", "UPDATE d"), 0, None).unwrap();
+        let joint = add(&mut history, &edit(SUITE, "UPDATE c", "UPDATE d"), 0, None);
         assert_eq!((joint.changed_routes, joint.runs), (1, 3));
     }
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use seedstorm_base::credentials::Known;
 use seedstorm_base::ids::{NodeId, NodeSet};
+use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_proxy::{CallId, SeenCall};
 use seedstorm_wire::{
@@ -294,6 +295,13 @@ impl Step {
 
     pub(crate) fn route(&self) -> &Arc<str> {
         &self.request.call.shape
+    }
+
+    /// A hash of the calls for which its answer has waited, without their values.
+    pub(crate) fn hash_of_calls(&self) -> u32 {
+        let calls = self.activity.calls.iter().filter(|it| !it.is_background && it.seen.id > self.request.id);
+        let shapes = calls.filter(|it| it.seen.call.kind != CallKind::Setup).map(|it| &it.seen.call.shape);
+        content_hash(&BTreeSet::from_iter(shapes)) as u32
     }
 
     pub(crate) fn is_mutating(&self) -> bool {

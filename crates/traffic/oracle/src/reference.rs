@@ -79,6 +79,10 @@ impl Reference {
     #[must_use]
     pub fn new(mut record: Record) -> Self {
         record.steps.retain(|step| step.round == 0);
+        for step in &mut record.steps {
+            let calls = Some(step.hash_of_calls());
+            step.text.iter_mut().for_each(|text| Arc::make_mut(text).calls = calls);
+        }
         let reads = record.steps.iter().filter(|step| !step.is_mutating() && !step.is_overlapped);
         let (mut first_routes, mut common_calls) = (BTreeMap::new(), BTreeSet::new());
         for step in reads {
@@ -142,7 +146,7 @@ impl Reference {
     /// The number of tests that the command has reported.
     #[must_use]
     pub fn tests(&self) -> usize {
-        self.record.tests.iter().filter(|test| test.round == 0 && !test.is_command).count()
+        self.test_names().count()
     }
 
     /// The gaps that remain if the tests fail unless the databases offer TLS.
@@ -156,7 +160,7 @@ impl Reference {
     }
 
     /// The names of the tests that have ended, in their order.
-    pub fn test_names(&self) -> impl Iterator<Item = &Arc<str>> {
+    pub(crate) fn test_names(&self) -> impl Iterator<Item = &Arc<str>> {
         self.record.tests.iter().filter(|test| test.round == 0 && !test.is_command).map(|test| &test.name)
     }
 
@@ -165,6 +169,12 @@ impl Reference {
     pub fn steps_before_test(&self, index: usize) -> usize {
         let steps = &self.record.steps;
         steps[..index].iter().rposition(|other| !other.shares_test_with(&steps[index])).map_or(0, |last| last + 1)
+    }
+
+    /// Whether a test sends a request to this route.
+    #[must_use]
+    pub fn has_route(&self, route: &str) -> bool {
+        self.record.steps.iter().any(|step| **step.route() == *route)
     }
 
     /// The number of its steps.
@@ -236,9 +246,14 @@ impl Reference {
         writes
     }
 
-    /// The INSERTs of a step that only add to a log.
-    fn logs_of(&self, step: &Step) -> Vec<Arc<str>> {
-        let is_log = |it: &TableUse| it.write == Some(WriteKind::Insert) && self.tables.is_log(&[step], &it.table);
+    /// The INSERTs of the step at this position that only add to a shared log, or to one of these tables.
+    #[must_use]
+    pub fn logs_of(&self, index: usize, records: &[Arc<str>]) -> Vec<Arc<str>> {
+        let step = &self.record.steps[index];
+        let is_log = |it: &TableUse| {
+            let is_record = records.contains(&it.table.name) || self.tables.is_shared_log(step, &it.table);
+            it.write == Some(WriteKind::Insert) && is_record
+        };
         let adds_to_log = |call: &&StepCall| written_by(call).next().is_some() && written_by(call).all(is_log);
         distinct(step.activity.calls.iter().filter(adds_to_log).map(|call| &call.seen.call.shape))
     }
@@ -265,7 +280,8 @@ impl Reference {
             aliases: self.routes.aliases(step.route()),
             family: self.routes.family(step.route()),
             writes: self.writes_of(step),
-            logs: self.logs_of(step),
+            logs: self.logs_of(index, &[]),
+            calls: Some(step.hash_of_calls()),
             has_background_work: self.has_background_work(step),
             repeats_push: pushes.any(|push| writes.iter().filter(|other| ***other == push.write).count() > 1),
             repeats_post: posts.iter().collect::<BTreeSet<_>>().len() < posts.len(),

@@ -1,19 +1,21 @@
 //! What an enumeration of calls has found, and what it has covered.
 
+mod finding;
 mod gap;
 mod judgement;
 
 use serde::{Deserialize, Serialize};
 
+pub use finding::{CallFinding, Race};
 pub use gap::Gap;
 pub use judgement::{Unjudged, WriteRoute};
-use seedstorm_model::race::RaceView;
 
 /// A rule that judges a run with a broken call. Reports list findings in this order.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Rule {
-    /// A request is answered with its usual success, and a test then fails without having seen an error.
+    /// A request is answered with its usual success, and a test or a GET then shows that its effect is wrong.
+    #[default]
     FalseSuccess,
     /// A request is accepted, and none of its background writes ever happens.
     LostWork,
@@ -183,10 +185,11 @@ impl Injection {
 }
 
 /// How an attempt has ended. The worst result is last.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum AttemptEnd {
     /// The time ran out, or it belongs to another shard.
+    #[default]
     NotTried,
     /// It was tried, but could not be judged. A [`Gap`] says why.
     Inconclusive,
@@ -218,6 +221,12 @@ pub struct AttemptResult {
 }
 
 impl AttemptResult {
+    /// An attempt that has not been made.
+    #[must_use]
+    pub const fn new(fault: Injection) -> Self {
+        Self { fault, end: AttemptEnd::NotTried, excused: 0, awaits_last_pass: false, blind_spot: None }
+    }
+
     /// Whether it has not been made, and cannot wait for the last pass.
     #[must_use]
     pub fn is_missing(self) -> bool {
@@ -245,62 +254,6 @@ pub struct PointResult {
     pub is_write: bool,
     /// The attempts. A fault may be tried in several tests.
     pub attempts: Vec<AttemptResult>,
-}
-
-/// A violation or a warning. The fields from `rule` to `variant` identify it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct CallFinding {
-    /// The rule.
-    pub rule: Rule,
-    /// The request of the test.
-    pub route: String,
-    /// The other routes or Redis keys that stand for the same code, in order.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub other_routes: Vec<String>,
-    /// What these have in common, if they differ in names that the tests have invented. It then identifies the finding
-    /// in place of the route.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub family: Option<String>,
-    /// What separates the findings of a rule and a route. It is the failed assertion of `false_success`, the property
-    /// of `program_failure`, the service of `service_exit`, the new status of `wrong_status`, the table and the other
-    /// route of `lost_update`, the error of `race_error`, and otherwise empty.
-    pub variant: String,
-    /// The position of its attempt in the enumeration. Of equal findings, the one with the lowest is kept.
-    pub rank: u32,
-    /// What has happened, in a phrase such as `401 when db is unreachable`.
-    pub summary: String,
-    /// Its lines in reports, each with a label such as `fault`, `answer`, `missing` or `test`.
-    pub details: Vec<(String, String)>,
-    /// For `partial_write`: whether the writes stay missing when the request is sent again.
-    pub is_lasting: bool,
-    /// The file that replays it, once that is written.
-    pub reproducer: Option<String>,
-    /// For `lost_update`: what the two requests have damaged.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub race: Option<Race>,
-    /// For a race: what reports show of it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub view: Option<RaceView>,
-    /// The other rules under whose names the same run may have been accepted before.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub formerly: Vec<Rule>,
-}
-
-/// What two requests have damaged.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Race {
-    /// The table, or the request whose answer shows it.
-    pub table: String,
-    /// Whether only the number of its rows is wrong.
-    pub is_of_count: bool,
-    /// The route of the request that has overtaken the finding's own.
-    pub other_route: String,
-    /// The other tables that differ from an order.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub other_tables: Vec<String>,
-    /// Whether a GET of the tests shows the damage.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_visible: bool,
 }
 
 /// The results of an enumeration, or of one shard of it.
@@ -349,63 +302,6 @@ impl PointResult {
     }
 }
 
-impl CallFinding {
-    /// The narrowest name that accepts it.
-    #[must_use]
-    pub fn entry(&self) -> String {
-        let other = self.race.as_ref().map(|race| format!(" with {}", race.other_route)).unwrap_or_default();
-        format!("{} {}{other}", self.rule.name(), self.route)
-    }
-
-    /// Of findings with the same cause, the one with the lowest is the best example.
-    #[must_use]
-    pub fn precedence(&self) -> (bool, u32) {
-        (!self.is_lasting && !self.race.as_ref().is_some_and(|race| race.is_visible), self.rank)
-    }
-
-    /// Its stable name, which `accept` may list.
-    #[must_use]
-    pub fn name(&self) -> String {
-        format!("{} {}", self.rule.name(), self.race.as_ref().map_or(&self.route, |race| &race.table))
-    }
-
-    /// The names that accept it: one for each of its routes, and for a race also its table and its pair.
-    pub fn names(&self) -> impl Iterator<Item = String> {
-        let (own, route) = (self.rule.name(), &self.route);
-        let of_race = self.race.iter().flat_map(move |Race { other_route: other, other_tables, .. }| {
-            let pairs = [format!("{own} {route} with {other}"), format!("{own} {other} with {route}")];
-            [self.name()].into_iter().chain(pairs).chain(other_tables.iter().map(move |it| format!("{own} {it}")))
-        });
-        // The older rules have paired a request only with itself. Another route may add the same duplicate, though.
-        let is_older = self.race.as_ref().is_none_or(|race| race.other_route == *route || race.is_of_count);
-        let older = self.rule.forerunners().iter().chain(&self.formerly).filter(move |_| is_older);
-        let of_routes = move |rule: &Rule| {
-            let name = rule.name();
-            [route].into_iter().chain(&self.other_routes).map(move |route| format!("{name} {route}"))
-        };
-        [&self.rule].into_iter().chain(older).flat_map(of_routes).chain(of_race)
-    }
-
-    /// Whether both are races that damage the same table in the same way. Reports show them as one.
-    #[must_use]
-    pub fn has_same_damage(&self, other: &Self) -> bool {
-        let damage = |race: &Race| (race.table.clone(), race.is_of_count);
-        self.race.is_some() && self.race.as_ref().map(damage) == other.race.as_ref().map(damage)
-    }
-
-    /// Whether both are equal, or races with the same damage. The user is told of only one.
-    #[must_use]
-    pub fn has_same_cause(&self, other: &Self) -> bool {
-        self.identity() == other.identity() || self.has_same_damage(other)
-    }
-
-    /// What equal findings have in common.
-    #[must_use]
-    pub fn identity(&self) -> (Rule, &str, &str) {
-        (self.rule, self.family.as_ref().unwrap_or(&self.route), &self.variant)
-    }
-}
-
 impl CallResults {
     fn place_of(&self, finding: &CallFinding) -> Result<usize, usize> {
         self.findings.binary_search_by(|known| known.identity().cmp(&finding.identity()))
@@ -448,21 +344,7 @@ mod tests {
     use super::*;
 
     fn finding(rule: Rule, route: &str, variant: &str, rank: u32) -> CallFinding {
-        CallFinding {
-            rule,
-            route: route.to_owned(),
-            other_routes: Vec::new(),
-            family: None,
-            variant: variant.to_owned(),
-            rank,
-            summary: String::new(),
-            details: Vec::new(),
-            is_lasting: false,
-            reproducer: None,
-            race: None,
-            view: None,
-            formerly: Vec::new(),
-        }
+        CallFinding { rule, route: route.into(), variant: variant.into(), rank, ..CallFinding::default() }
     }
 
     /// The ranks of the findings that are kept. They must not depend on the order in which the findings are added.
@@ -521,23 +403,6 @@ mod tests {
         let expected = "service_exit repeated_post no_answer wrong_status race_loses_write race_error minor_difference \
                         partial_write";
         assert_eq!(warnings.join(" "), expected);
-    }
-
-    #[test]
-    fn a_race_is_accepted_by_its_table_its_pair_or_an_older_rule_on_its_route() {
-        let accepts = |other: &str, name: &str| {
-            let race = Some(Race {
-                table: "t".into(),
-                is_of_count: false,
-                other_route: other.into(),
-                other_tables: vec!["u".into()],
-                is_visible: false,
-            });
-            CallFinding { race, ..finding(Rule::LostUpdate, "PUT /a", "", 0) }.names().any(|it| it == name)
-        };
-        assert!(accepts("PUT /b", "lost_update t") && accepts("PUT /b", "lost_update PUT /b with PUT /a"));
-        assert!(accepts("PUT /b", "lost_update u"));
-        assert!(accepts("PUT /a", "request_race PUT /a") && !accepts("PUT /b", "request_race PUT /a"));
     }
 
     #[test]

@@ -32,6 +32,8 @@ pub(crate) struct Rows {
     pub(crate) count: usize,
     /// `None` if there are too many, or if they have no key.
     pub(crate) by_key: Option<BTreeMap<String, Row>>,
+    /// The rows, if they have no key and are not too many.
+    pub(crate) unkeyed: Vec<Row>,
     /// The column of its key that has the name of a secret, if there is one.
     pub(crate) secret_key: Option<Arc<str>>,
 }
@@ -82,7 +84,24 @@ pub(crate) fn with_hashes(column: &str, value: &str) -> String {
     replace_credentials(column, value, hashed)
 }
 
+/// A row in which each member of a JSON object is a column of its own, such as `payload.amount`.
+pub(crate) fn flattened(row: &Row) -> Row {
+    let mut flat = Row::new();
+    for (column, value) in row {
+        let object = serde_json::from_str(value).ok().filter(Value::is_object);
+        State::default().add_member("", column, &object.unwrap_or_else(|| value.as_str().into()), &mut flat);
+    }
+    flat
+}
+
 impl Rows {
+    /// The rows that an earlier state lacks, with their keys.
+    pub(crate) fn since(&self, old: &Self) -> Vec<(&str, &Row)> {
+        let is_new = |(key, _): &(&String, &Row)| old.by_key.as_ref().is_some_and(|old| !old.contains_key(*key));
+        let keyed = self.by_key.iter().flatten().filter(is_new).map(|(key, row)| (&**key, row));
+        keyed.chain(self.unkeyed.iter().skip(old.count).map(|row| ("", row))).collect()
+    }
+
     /// The key of a row as a cell stores it.
     pub(crate) fn stored_key(&self, key: &str) -> String {
         self.secret_key.as_ref().map_or_else(|| key.to_owned(), |column| with_hashes(column, key))
@@ -222,7 +241,7 @@ impl State {
     }
 
     /// Adds the answer to a request. It is a table with one row, and each list in it is another table, whose items are
-    /// keyed by their `id`.
+    /// keyed by their `id`. Its other items together are one value.
     pub(crate) fn add_answer(&mut self, route: &str, status: String, body: Option<&str>) {
         let mut row = Row::from([("status".into(), status)]);
         // A long list may be cut off.
@@ -230,8 +249,8 @@ impl State {
         if let Some(value) = body.and_then(|text| serde_json::from_str(text).ok().or_else(|| plain(text))) {
             self.add_member(route, "body", &value, &mut row);
         }
-        self.tables
-            .insert(route.into(), Rows { count: 1, by_key: Some([(String::new(), row)].into()), secret_key: None });
+        let by_key = Some([(String::new(), row)].into());
+        self.tables.insert(route.into(), Rows { count: 1, by_key, ..Rows::default() });
     }
 
     pub(crate) fn status_of(&self, route: &str) -> Option<&str> {
@@ -248,7 +267,11 @@ impl State {
                 for (key, item) in items.iter().filter_map(|item| Some((item.get("id")?.to_string(), item))) {
                     self.add_member(&format!("{table}[{key}]"), "item", item, by_key.entry(key.clone()).or_default());
                 }
-                self.tables.insert(table.into(), Rows { count: items.len(), by_key: Some(by_key), secret_key: None });
+                self.tables.insert(table.into(), Rows { count: items.len(), by_key: Some(by_key), ..Rows::default() });
+                // A list without identifiers may come in any order.
+                let mut others = Vec::from_iter(items.iter().filter(|it| it.get("id").is_none()).map(Value::to_string));
+                others.sort_by_cached_key(|item| Self::default().normalised(item, "", ""));
+                row.insert(path.into(), format!("[{}]", others.join(", ")));
             }
             Value::Null => _ = row.insert(path.into(), NULL.to_owned()),
             Value::String(text) => _ = row.insert(path.into(), text.clone()),
@@ -312,6 +335,7 @@ mod tests {
         };
         assert_eq!(value("GET /count", Place::Column(String::new(), "body".into())).unwrap(), "17");
         assert_eq!(value("GET /a", Place::Column(String::new(), "body.total".into())).unwrap(), "2");
+        assert_eq!(value("GET /a", Place::Column(String::new(), "body.items".into())).unwrap(), r#"["other"]"#);
         assert_eq!(value("GET /a body.items", Place::Count).unwrap(), "2");
         assert_eq!(value("GET /a body.items", Place::Column("4".into(), "item.on".into())).unwrap(), "true");
         assert_eq!(value("GET /a body.items", Place::Row("5".into())).unwrap(), ABSENT);

@@ -20,6 +20,7 @@ use std::sync::Arc;
 
 use seedstorm_model::failure::FailureCause;
 use seedstorm_model::property::{Evidence, Violation};
+use seedstorm_wire::CallKind;
 
 use crate::comparison::Comparison;
 use crate::experiment::{Procedure, UsualWrite};
@@ -56,7 +57,9 @@ pub fn judge(run: Comparison<'_>) -> Vec<Objection> {
         Procedure::Recover => &[no_recovery::check],
         Procedure::SendTwice => &[request_race::check, service_exit::check, race_loses_write::check],
         Procedure::InProcess => &[double_write::check],
-        Procedure::Script(script) if script.order == Order::Retrying => &[stuck_retry::check],
+        Procedure::Script(script) if script.order == Order::Retrying => {
+            &[false_success::check_reads, stuck_retry::check]
+        }
         Procedure::Script(_) => &[lost_update::check, race_error::check],
         // The copies of the request have changed the data.
         _ if run.experiment.fault == Injection::RepeatedOutage => &[],
@@ -108,6 +111,22 @@ fn describe_values(cell: &Cell, values: &[&str]) -> Vec<String> {
     shorten::values(values, most).iter().map(|value| describe_value(cell, value)).collect()
 }
 
+/// What a violation has in common with those of other routes that the same mistake explains.
+fn failed_call(rule: Rule, run: Comparison<'_>) -> Option<String> {
+    // All bursts on a link that is not decoded look alike.
+    let broken =
+        run.record.strikes.first.as_ref().filter(|it| it.call.kind != CallKind::Opaque && !rule.is_warning())?;
+    let (fault, is_error) = match run.experiment.fault {
+        Injection::Duplicate | Injection::Overtake => return None,
+        Injection::Outage | Injection::Reset | Injection::RepeatedOutage | Injection::Stop => ("error", true),
+        other => (other.name(), other == Injection::LostReply),
+    };
+    // Shared code usually handles the errors of all commits. But each route divides its work into transactions itself.
+    let is_any_commit = is_error && rule != Rule::StuckRetry && broken.call.shape.starts_with("COMMIT after ");
+    let [caller, callee] = [broken.caller, broken.callee].map(|node| run.record.names.of(node));
+    Some(format!("{fault} at {} from {caller} to {callee}", if is_any_commit { "COMMIT" } else { &broken.call.shape }))
+}
+
 impl Objection {
     /// An objection whose only detail is the fault.
     pub fn new(rule: Rule, run: Comparison<'_>, summary: impl Into<String>) -> Self {
@@ -118,15 +137,10 @@ impl Objection {
             route: names.next().unwrap_or_else(|| run.experiment.route.to_string()),
             other_routes: names.collect(),
             family: run.usual.family.as_deref().map(str::to_owned),
-            variant: String::new(),
-            rank: 0,
             summary: summary.into(),
             details: vec![Label::Fault.row(run.cause() + &call.unwrap_or_default())],
-            is_lasting: false,
-            reproducer: None,
-            race: None,
-            view: None,
-            formerly: Vec::new(),
+            failed_call: failed_call(rule, run),
+            ..CallFinding::default()
         };
         Self { finding, test: None }
     }

@@ -75,6 +75,9 @@ pub struct Request {
     /// Which request of the tests to its route it comes from, counted from 1.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recorded: Option<u32>,
+    /// A hash of the calls of that request, which identifies its route after a renaming.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub calls: Option<u32>,
 }
 
 /// What is read after the requests of a script.
@@ -118,6 +121,12 @@ pub struct ComparedTable {
     /// Whether its new rows only record what has happened, as those of an audit log do.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_log: bool,
+    /// Whether only the requests that insert into it read it, and none of them begins with a search that finds nothing.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_private: bool,
+    /// Whether a request looks into it before it inserts there.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_checked: bool,
     /// Whether a timer deletes from it, which explains any missing row.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_purged: bool,
@@ -142,6 +151,9 @@ pub struct Expected {
     /// Whether the pair deletes what it damages, so that no GET shows a difference.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_invisible: bool,
+    /// The tables whose new rows only record the requests, as versions of a row do.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub records: Vec<Arc<str>>,
 }
 
 /// One value in what is read.
@@ -215,7 +227,7 @@ impl Request {
         let (line, mut headers) = (lines.next()?, Vec::from_iter(lines));
         headers.retain(|line| !is_credential(line) && header_name(line) != "content-length");
         let is_chunked = headers.iter().any(|line| header_name(line) == "transfer-encoding");
-        (!is_chunked).then(|| Self { route: route.clone(), line, headers, body: body.to_owned(), recorded: None })
+        (!is_chunked).then(|| Self { route: route.clone(), line, headers, body: body.to_owned(), ..Self::default() })
     }
 
     /// Its bytes, with the credentials of another request.
@@ -302,6 +314,11 @@ impl Script {
     pub(crate) fn table(&self, name: &str) -> Option<&ComparedTable> {
         let Reading::Rows { tables, .. } = &self.reading else { return None };
         tables.iter().find(|it| *it.table.name == *name)
+    }
+
+    /// Whether the new rows of a table only record what has happened.
+    pub(crate) fn is_log(&self, name: &Arc<str>, expected: &Expected) -> bool {
+        self.table(name).is_some_and(|it| it.is_log) || expected.records.contains(name)
     }
 
     /// The requests that it has besides that of its step.

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use seedstorm_wire::{Answer, WriteKind};
+use seedstorm_wire::{Answer, CallKind, WriteKind};
 
 use crate::comparison::Comparison;
 use crate::experiment::UsualWrite;
 use crate::harmless::{self, Harmless};
+use crate::lanes::named_by;
 use crate::record::Played;
 use crate::rows::{ABSENT, NULL, TIME, are_same, is_same, items};
 use crate::script::{Cell, Control, Expected, Place, Script};
@@ -60,12 +61,15 @@ impl<'a> Race<'a> {
         self.script.sends[request].other.as_ref().map_or(&self.run.experiment.route, |it| &it.route)
     }
 
-    /// Whether a request has got an answer of success that it also gets without the race.
+    /// Whether a request has got an answer of success that it also gets without the race. A form that is shown again
+    /// after a conflict has the status 200.
     pub(crate) fn has_succeeded(&self, request: usize) -> bool {
-        let Expected { allowed, alone, .. } = self.expected;
-        let places = || (0..2).filter(move |&place| place == request || self.is_with_itself());
-        let in_turn = allowed.iter().flat_map(|order| places().filter_map(|place| order.said.get(place)));
-        self.played.said[request].is_success(in_turn.chain(alone.get(request).into_iter().flat_map(|it| &it.said)))
+        let (Expected { allowed, alone, .. }, said) = (self.expected, &self.played.said[request]);
+        let places = (0..2).filter(|&place| place == request || self.is_with_itself());
+        let in_turn = places.flat_map(|place| allowed.iter().map(move |order| (order, place)));
+        let usual = in_turn.chain(alone.get(request).map(|once| (once, 0)));
+        usual.clone().any(|(run, place)| run.answers.get(place) == Some(&said.answer))
+            && said.is_success(usual.filter_map(|(run, place)| run.said.get(place)))
     }
 
     /// The answer with which an order refuses a request. An unusual body is a refusal if the request has no effect.
@@ -134,8 +138,10 @@ impl<'a> Race<'a> {
     /// Why it does not matter that a cell differs from an order.
     fn excuse(&self, index: usize, order: &Control) -> Option<Harmless> {
         let cell = &self.expected.cells[index];
-        let table = self.script.table(&cell.table);
-        let (is_log, is_unread) = (table.is_some_and(|it| it.is_log), table.is_some_and(|it| it.is_unread));
+        let is_unread = self.script.table(&cell.table).is_some_and(|it| it.is_unread);
+        // A new version sets a column that closes the previous one.
+        let closes_record =
+            self.expected.records.contains(&cell.table) && (cell.before == NULL || !self.is_amount(index));
         match &cell.place {
             Place::Calls if self.is_retried(index) => Some(Harmless::Retried),
             Place::Calls => {
@@ -143,7 +149,8 @@ impl<'a> Race<'a> {
                 is_repeatable.then_some(Harmless::Repeatable)
             }
             _ if self.expected.is_invisible => Some(Harmless::Deleted),
-            Place::Count | Place::New(_) if is_log => Some(Harmless::Log),
+            Place::Count | Place::New(_) if self.script.is_log(&cell.table, self.expected) => Some(Harmless::Log),
+            Place::Column(..) if closes_record => Some(Harmless::Log),
             Place::Column(_, column) if harmless::is_revision(column) => Some(Harmless::Revision),
             Place::New(column) if harmless::is_position(column) => Some(Harmless::Position),
             Place::New(_) if distinct(&self.values[index]) >= distinct(&order.values[index]) => {
@@ -175,7 +182,15 @@ impl<'a> Race<'a> {
         cells.min_by_key(|&index| {
             let cell = &self.expected.cells[index];
             let is_unread = self.script.table(&cell.table).is_some_and(|it| it.is_unread);
-            (is_unread || matches!(cell.place, Place::New(_) | Place::Calls), self.orders_with(index), index)
+            // A duplicate has children too, but the requests have looked only for the parent.
+            let mut reads = self.run.step.activity.calls.iter().filter(|call| call.seen.call.kind == CallKind::Read);
+            let is_checked = reads.any(|call| named_by(call).contains(&cell.table.to_lowercase()));
+            (
+                is_unread || matches!(cell.place, Place::New(_) | Place::Calls),
+                self.orders_with(index),
+                !is_checked,
+                index,
+            )
         })
     }
 
@@ -218,13 +233,11 @@ impl<'a> Race<'a> {
         }
         let changed_by =
             |once: &'a Control| (0..cells.len()).filter(|&index| cells[index].is_changed(&once.values[index]));
-        let matters = |index: &usize| {
-            let is_log = self.script.table(&cells[*index].table).is_some_and(|it| it.is_log);
-            match &cells[*index].place {
-                Place::Column(_, column) => !harmless::is_revision(column) && values[*index] != TIME,
-                Place::Row(_) | Place::Count => !is_log,
-                Place::New(_) | Place::Calls => false,
-            }
+        let matters = |&index: &usize| match &cells[index].place {
+            _ if self.expected.records.contains(&cells[index].table) => false,
+            Place::Column(_, column) => !harmless::is_revision(column) && values[index] != TIME,
+            Place::Row(_) | Place::Count => !self.script.is_log(&cells[index].table, self.expected),
+            Place::New(_) | Place::Calls => false,
         };
         let changed: Vec<usize> = changed_by(&alone[0]).filter(matters).collect();
         let is_lost = |once: &Control, index: usize| {

@@ -89,7 +89,7 @@ pub fn aim(
     stored: &Experiment,
     fault: &RequestFault,
 ) -> Result<(Experiment, RequestFault), Gone> {
-    find(reference, stored, fault).map_err(|gone| {
+    find(reference, &with_new_routes(reference, stored), fault).map_err(|gone| {
         let first_round = || reference.record.tests.iter().filter(|test| test.round == 0);
         let own = first_round().find(|test| stored.test.as_ref().is_some_and(|it| it.name == test.name));
         let newly_failed =
@@ -100,6 +100,21 @@ pub fn aim(
             message: failure.message.lines().next().unwrap_or_default().to_owned(),
         })
     })
+}
+
+/// Replaces each route that no test sends any more with the most similar one that makes the same calls.
+fn with_new_routes(reference: &Reference, stored: &Experiment) -> Experiment {
+    let follow = |route: &mut Arc<str>, calls: Option<u32>| {
+        let same = reference.record.steps.iter().filter(|step| Some(step.hash_of_calls()) == calls).map(Step::route);
+        let new_words = |it: &&Arc<str>| it.split([' ', '/']).filter(|word| !route.contains(word)).count();
+        if let Some(new) = same.min_by_key(new_words).filter(|_| !reference.has_route(route)) {
+            *route = new.clone();
+        }
+    };
+    let mut experiment = stored.clone();
+    follow(&mut experiment.route, stored.usual.calls);
+    experiment.other_requests().for_each(|request| follow(&mut request.route, request.calls));
+    experiment
 }
 
 /// The step that makes the call of the fault. A pair may hold its other request, which comes later in the tests.

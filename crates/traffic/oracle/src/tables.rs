@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use seedstorm_wire::{Table, TableUse, WriteKind};
 
-use crate::harmless;
 use crate::record::{Record, Step, StepCall};
 use crate::script::ComparedTable;
 
@@ -50,6 +49,8 @@ struct Uses {
     /// Whether a request that only reads selects from it, or inserts or deletes there.
     is_shown: bool,
     is_filled_by_reads: bool,
+    /// Whether a worker, a timer or a request that inserts nothing there selects from it.
+    is_read_by_others: bool,
     /// Whether a timer inserts or deletes there, and whether it deletes. That can happen during any race.
     is_filled_by_timers: bool,
     is_purged: bool,
@@ -75,10 +76,11 @@ fn have_use(steps: &[&Step], key: &str, uses: &[Option<WriteKind>]) -> bool {
     all.any(|used| uses.contains(&used.write) && key_of(&used.table) == key)
 }
 
-/// Whether a step looks into a table before it inserts there. Some mappers read each new row back.
-fn checks_first(step: &Step, key: &str) -> bool {
-    let mut uses = foreground(step).flat_map(|call| &call.tables).filter(|used| key_of(&used.table) == key);
-    uses.next().is_some_and(|first| first.write != Some(WriteKind::Insert))
+/// The call with which a step looks into a table before it inserts there. Some mappers read each new row back.
+fn first_check<'a>(step: &'a Step, key: &str) -> Option<&'a StepCall> {
+    let mut uses = foreground(step).flat_map(|call| call.tables.iter().map(move |used| (call, used)));
+    let (call, used) = uses.find(|(_, used)| key_of(&used.table) == key)?;
+    (used.write != Some(WriteKind::Insert)).then_some(call)
 }
 
 /// Whether a step writes elsewhere before it uses a table.
@@ -90,9 +92,15 @@ fn writes_before(step: &Step, key: &str) -> bool {
 impl Tables {
     pub(crate) fn new(record: &Record) -> Self {
         let mut tables = Self::default();
-        record.idle.calls.iter().for_each(|call| tables.add_bookkeeping(call, None));
+        for call in &record.idle.calls {
+            tables.add_bookkeeping(call, None);
+            tables.add_reads(call, &BTreeSet::new());
+        }
         for (index, step) in record.steps.iter().enumerate() {
+            let inserts = changed_in(step).filter(|it| it.write == Some(WriteKind::Insert));
+            let inserted = inserts.map(|it| key_of(&it.table)).collect();
             for call in &step.activity.calls {
+                tables.add_reads(call, &inserted);
                 tables.written.extend(may_be_written_by(call).map(|it| key_of(&it.table)));
                 for used in written_by(call).filter(|it| call.is_background && it.write != Some(WriteKind::Insert)) {
                     tables.of(used).is_queue = true;
@@ -105,6 +113,13 @@ impl Tables {
 
     fn of(&mut self, used: &TableUse) -> &mut Uses {
         self.uses.entry(key_of(&used.table)).or_default()
+    }
+
+    /// Adds the reads of a call whose request inserts into these tables.
+    fn add_reads(&mut self, call: &StepCall, inserted: &BTreeSet<String>) {
+        for used in call.tables.iter().filter(|it| it.write.is_none()) {
+            self.of(used).is_read_by_others |= call.is_background || !inserted.contains(&key_of(&used.table));
+        }
     }
 
     fn add_call(&mut self, index: usize, step: &Step, call: &StepCall) {
@@ -153,17 +168,12 @@ impl Tables {
         Some((uses.saved_by_read.as_ref()?.0, uses.ignored.iter().cloned().collect()))
     }
 
-    /// Whether the rows that these steps insert into a table only record what has happened.
-    pub(crate) fn is_log(&self, steps: &[&Step], table: &Table) -> bool {
+    /// Whether many routes insert into a table, and this step does so without a check.
+    pub(crate) fn is_shared_log(&self, step: &Step, table: &Table) -> bool {
         let key = key_of(table);
-        let uses = self.uses.get(&key);
-        let is_shared = uses.is_some_and(|it| it.inserting_routes.len() >= ROUTES_OF_LOG);
-        let (is_removal, is_named) = (steps.iter().all(|step| step.is_delete()), harmless::is_log(&table.name));
-        let notes_removal = is_removal && !uses.is_some_and(|it| it.is_shown);
         // After it has deleted a segment, Flagr reads the previous snapshot of its flag, and adds one.
-        let is_checked =
-            |step: &&Step| checks_first(step, &key) && !(is_removal && is_named && writes_before(step, &key));
-        (is_shared || notes_removal || is_named) && !steps.iter().any(is_checked)
+        let is_checked = first_check(step, &key).is_some() && !(step.is_delete() && writes_before(step, &key));
+        self.uses.get(&key).is_some_and(|it| it.inserting_routes.len() >= ROUTES_OF_LOG) && !is_checked
     }
 
     fn compared(&self, steps: &[&Step], table: &Table) -> ComparedTable {
@@ -172,12 +182,16 @@ impl Tables {
         let is_read = have_use(steps, &key, &[None, Some(WriteKind::Delete)]);
         // A GET that inserts explains the number of rows, but no value in another row.
         let varies = uses.inserting_routes.len() >= ROUTES_OF_LOG || uses.is_filled_by_reads;
+        let checks_absence =
+            |step: &&Step| first_check(step, &key).is_some_and(|call| call.is_empty) && !writes_before(step, &key);
         ComparedTable {
             table: table.clone(),
             is_counted: !uses.is_filled_by_timers,
             ignored: uses.ignored.iter().chain(uses.saved_by_read.iter().flat_map(|it| &it.1)).cloned().collect(),
             is_unread: !uses.is_shown && !is_read,
-            is_log: varies || self.is_log(steps, table) || uses.is_queue && !(uses.is_shown && is_read),
+            is_log: varies || uses.is_queue && !(uses.is_shown && is_read),
+            is_private: !uses.is_read_by_others && !steps.iter().any(checks_absence),
+            is_checked: steps.iter().any(|step| first_check(step, &key).is_some()),
             is_purged: uses.is_purged,
         }
     }
@@ -197,7 +211,7 @@ impl Tables {
             let uses = self.uses.get(&key);
             let is_shown = uses.is_some_and(|it| it.is_shown);
             let varies = uses.is_some_and(|it| it.inserting_routes.len() >= ROUTES_OF_LOG || it.is_filled_by_reads);
-            compared.is_counted &= is_shown && !varies && !harmless::is_log(&key);
+            compared.is_counted &= is_shown && !varies;
             // Spoolman's tests of a measurement send no GET, because each answer has the updated row.
             let is_updated = have_use(&[step], &key, &[None]) && have_use(&[step], &key, &[Some(WriteKind::Update)]);
             (is_shown || is_updated) && !compared.is_purged
@@ -222,6 +236,7 @@ mod tests {
             let marks = [
                 (it.is_unread, " unread"),
                 (it.is_log, " log"),
+                (it.is_private, " private"),
                 (it.is_purged, " purged"),
                 (!it.is_counted, " uncounted"),
             ];
@@ -232,23 +247,27 @@ mod tests {
 
     #[test]
     fn each_changed_table_is_compared_and_marked_by_its_use() {
-        let change = "PUT /a -> 200; api>db SELECT FROM a; api>db UPDATE a; api>db UPDATE b; api>db INSERT INTO audit";
-        assert_eq!(compared(change), ["a", "audit unread log", "b unread"]);
-        assert_eq!(compared(&format!("{change}; GET /b -> 200; api>db SELECT FROM b"))[2], "b");
-        assert_eq!(compared("POST /a -> 201; api>db SELECT FROM events; api>db INSERT INTO events"), ["events"]);
-        assert_eq!(compared("DELETE /a -> 200; api>db INSERT INTO bin"), ["bin unread log"]);
+        let change = "PUT /a -> 200; api>db SELECT FROM a; api>db UPDATE a; api>db INSERT INTO b";
+        assert_eq!(compared(change), ["a", "b unread private"]);
+        assert_eq!(compared(&format!("{change}; GET /b -> 200; api>db SELECT FROM b"))[1], "b");
+        assert_eq!(compared(&format!("{change}; worker>db SELECT FROM b [background]"))[1], "b unread");
+        assert_eq!(compared("POST /a -> 201; api>db SELECT FROM b [empty]; api>db INSERT INTO b"), ["b"]);
         assert_eq!(compared("POST /a -> 200; api>db SELECT FROM a; api>db SELECT charge [opaque]"), ["a", "charge"]);
     }
 
     #[test]
-    fn a_removal_may_read_its_log_once_it_has_written() {
-        let is_log = |first: &str, table: &str| {
-            let run = format!("{first}; api>db SELECT FROM {table}; api>db INSERT INTO {table}");
-            !reference(&run).usual(0).logs.is_empty()
+    fn a_removal_may_read_a_shared_log_once_it_has_written() {
+        let others =
+            String::from_iter(["b", "c", "d", "e"].map(|it| format!("PUT /{it} -> 200; api>db INSERT INTO t;")));
+        let is_log = |first: &str, others: &str| {
+            !reference(&format!("{first}; api>db SELECT FROM t; api>db INSERT INTO t; {others}"))
+                .usual(0)
+                .logs
+                .is_empty()
         };
         let removal = "DELETE /a -> 200; api>db UPDATE a";
-        assert!(is_log(removal, "snapshots") && !is_log(removal, "ledger") && !is_log("DELETE /a -> 200", "snapshots"));
-        assert!(!is_log("POST /a -> 200; api>db UPDATE a", "snapshots"));
+        assert!(is_log(removal, &others) && !is_log(removal, "") && !is_log("DELETE /a -> 200", &others));
+        assert!(!is_log("POST /a -> 200; api>db UPDATE a", &others));
     }
 
     #[test]

@@ -60,6 +60,7 @@
 //! | `uncommitted` | call | Its write takes effect with the next `COMMIT`. |
 //! | `resent` | call | It repeats a push whose reply was lost. |
 //! | `html`, `outline 2` | request | Its body is a page, or has another format than without this flag. |
+//! | `reads a` | call | Its statement also reads this table. |
 //! | `opaque` | call | It commits a statement whose effect is not visible. |
 //! | `creates 7`, `duplicate key` | call | Its reply has this identifier, or this error. |
 //! | `second`, `third` | call | It is made for this request of a script. |
@@ -96,7 +97,7 @@ use crate::record::{Played, Record};
 use crate::reference::Reference;
 use crate::rows::{Row, Rows, State};
 use crate::rules::{Objection, judge};
-use crate::script::{Order, Script, Send};
+use crate::script::{ComparedTable, Order, Reading, Script, Send};
 use crate::success::Said;
 
 /// The call that the scripts of the tests count.
@@ -191,6 +192,17 @@ pub(crate) fn played(text: &str) -> Played {
         state: State { tables, calls: calls.collect(), ..State::default() },
         ..Played::default()
     }
+}
+
+/// The table `t`, with this change.
+pub(crate) fn compared(change: impl Fn(&mut ComparedTable)) -> ComparedTable {
+    let mut table = serde_json::from_str(r#"{"table": {"name": "t"}, "is_counted": true, "ignored": []}"#).unwrap();
+    change(&mut table);
+    table
+}
+
+pub(crate) fn reading(table: ComparedTable) -> Reading {
+    Reading::Rows { link: ["api".into(), "db".into()], tables: vec![table], before_table: None }
 }
 
 /// As [`check`], for a [`script_case`].

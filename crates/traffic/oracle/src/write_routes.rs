@@ -8,7 +8,7 @@ use crate::pairs::may_race;
 use crate::record::{Step, StepCall, is_http, is_mutating};
 use crate::reference::{Reference, is_sql};
 use crate::results::{Unjudged, WriteRoute};
-use crate::tables::{changed_in, may_be_written_by, saves_row};
+use crate::tables::{changed_in, foreground, key_of, may_be_written_by, saves_row};
 
 /// The calls with which a step changes something outside of SQL.
 fn other_writes<'a>(reference: &'a Reference, step: &'a Step) -> impl Iterator<Item = &'a StepCall> {
@@ -59,6 +59,16 @@ fn obstacle(reference: &Reference, index: usize) -> Option<Unjudged> {
     })
 }
 
+/// Whether a statement that writes also reads a table that its step changes, as `INSERT … WHERE NOT EXISTS` does.
+fn checks_in_write(step: &Step) -> bool {
+    let changed: BTreeSet<String> = changed_in(step).map(|it| key_of(&it.table)).collect();
+    let mut writes = foreground(step).filter(|call| may_be_written_by(call).next().is_some());
+    writes.any(|call| {
+        let reads_changed = call.tables.iter().any(|it| it.write.is_none() && changed.contains(&key_of(&it.table)));
+        reads_changed || call.seen.call.shape.starts_with("MERGE ")
+    })
+}
+
 pub(crate) fn write_routes(reference: &Reference) -> Vec<WriteRoute> {
     let steps = &reference.record.steps;
     let mut by_route: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
@@ -67,12 +77,13 @@ pub(crate) fn write_routes(reference: &Reference) -> Vec<WriteRoute> {
     }
     let route = |(route, indices): (&str, Vec<usize>)| {
         let statuses: BTreeSet<Answer> = indices.iter().map(|&it| steps[it].answer.unwrap_or_default()).collect();
+        let partly = indices.iter().any(|&index| checks_in_write(&steps[index])).then_some(Unjudged::OneStatement);
         WriteRoute {
             route: route.to_owned(),
             statuses: statuses.iter().map(ToString::to_string).collect(),
             has_effect: indices.iter().any(|&index| has_effect(reference, &steps[index])),
-            obstacle: indices.iter().map(|&index| obstacle(reference, index)).min().flatten(),
-            not_judged: None,
+            obstacle: indices.iter().map(|&index| obstacle(reference, index)).min().flatten().or(partly),
+            ..WriteRoute::default()
         }
     };
     by_route.into_iter().map(route).collect()
@@ -106,6 +117,8 @@ mod tests {
             ("POST /a -> 200 [overlapped]; api>db UPDATE a", Some(Unjudged::Overlapping)),
             ("POST /a -> 200 [http2]; api>db SELECT FROM a; api>db UPDATE a", Some(Unjudged::NotHttp1)),
             ("POST /a -> 200 [http2]; api>db UPDATE a", None),
+            ("POST /a -> 200; api>db INSERT INTO a [reads a]", Some(Unjudged::OneStatement)),
+            ("POST /a -> 200; api>db INSERT INTO a [reads b]", None),
             ("POST /a -> 200; api>redis INCR a", Some(Unjudged::Unread)),
             ("POST /a -> 200; api>redis INCR a; GET /a -> 200", None),
             ("POST /a -> 200; api>queue data to port 5672", Some(Unjudged::Opaque)),

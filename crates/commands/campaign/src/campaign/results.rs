@@ -42,6 +42,9 @@ pub struct Results {
     /// The results of the regression corpus, sorted by file.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub corpus: Vec<CorpusCase>,
+    /// Whether `--corpus-only` was given, so that a pass needs a case that tests something.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_corpus_only: bool,
     /// The results of each scenario, sorted by file.
     pub scenarios: Vec<ScenarioResults>,
     /// Files that could not be run, each with the reason.
@@ -342,6 +345,7 @@ impl Results {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             revision: revision(),
             corpus: Vec::new(),
+            is_corpus_only: false,
             never_together: MissingPair::all(&scenarios),
             scenarios,
             unusable,
@@ -358,12 +362,19 @@ impl Results {
     pub fn verdict(&self) -> CampaignVerdict {
         let unusable = (!self.unusable.is_empty()).then_some(CampaignVerdict::UnusableFile);
         let scenarios = self.scenarios.iter().map(ScenarioResults::verdict);
+        let has_tested_nothing = self.is_corpus_only && self.has_stale_corpus();
         scenarios
             .chain(self.corpus.iter().map(CorpusCase::verdict))
             .chain(unusable)
-            .chain(self.all_skipped.then_some(CampaignVerdict::Vacuous))
+            .chain((self.all_skipped || has_tested_nothing).then_some(CampaignVerdict::Vacuous))
             .min()
             .unwrap_or(CampaignVerdict::Holds)
+    }
+
+    /// Whether it has a corpus of which no case tests anything.
+    #[must_use]
+    pub fn has_stale_corpus(&self) -> bool {
+        !self.corpus.is_empty() && self.corpus.iter().all(CorpusCase::is_stale)
     }
 
     /// Its own notes, and those of the cases of its corpus.
@@ -415,6 +426,7 @@ impl Results {
         add_new(&mut self.skipped, other.skipped);
         add_new(&mut self.notes, other.notes);
         self.all_skipped &= other.all_skipped;
+        self.is_corpus_only &= other.is_corpus_only;
         self.interrupted |= other.interrupted;
         Ok(())
     }

@@ -103,7 +103,7 @@ impl<'a> Corpus<'a> {
         let Some(CheckedCase { mut case, as_stored, failing_variation }) = checked else { return Ok(None) };
         if let Some(outcome) = as_stored.filter(|_| !case.is_stale()) {
             // Parts of the saved plan may no longer take effect.
-            case.notes = summary::notes(&outcome);
+            case.notes.extend(summary::notes(&outcome));
             case.notes.iter().for_each(|note| self.console.print_note(&format!("{}: {note}", case.file)));
             if has_checker && digest == Some(outcome.digest) && outcome.failure().is_none() {
                 self.console.print_warning(&format!("{}: {CHECKER_DIFFERS}", case.file));

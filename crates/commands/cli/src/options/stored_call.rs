@@ -7,8 +7,8 @@ use seedstorm_model::fault::FaultPlan;
 
 use crate::terminal::interrupt;
 
-/// Renews the comparison of a broken call, if the scenario has one. Returns a note if the call is gone. That is an
-/// error if tests fail without faults, and for `git bisect`, which must skip such a revision.
+/// Renews the comparison of a broken call, if the scenario has one. Returns a note if a route is renamed, or if the call
+/// is gone. The latter is an error if tests fail without faults, and for `git bisect`, which must skip such a revision.
 pub(crate) fn renew(
     runner: &dyn Runner,
     scenario: &mut Scenario,
@@ -16,7 +16,10 @@ pub(crate) fn renew(
     is_bisecting: bool,
 ) -> Result<Option<String>, ScenarioError> {
     match PROJECT_CHANGES.get().renew(runner, scenario, plan, interrupt::stop_flag())? {
-        Renewed::Aimed(run) => (*scenario, *plan) = *run,
+        Renewed::Aimed(run, notes) => {
+            (*scenario, *plan) = *run;
+            return Ok((!notes.is_empty()).then(|| notes.join("; ")));
+        }
         Renewed::Gone { why, is_error } if is_bisecting || is_error => {
             return Err(ScenarioError::new("", format!("no call can be broken, because {why}")));
         }

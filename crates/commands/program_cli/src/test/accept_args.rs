@@ -14,7 +14,7 @@ use crate::accept::{self, AcceptEntry, AcceptState};
 #[derive(Debug, clap::Args)]
 pub(crate) struct AcceptArgs {
     /// {programs} Write all findings of `test` to the file of known findings, so that only new ones fail from now on.
-    /// Fixed ones are removed from it
+    /// Fixed ones are removed from it. If the search does not finish, the exit code is 6
     #[arg(long)]
     pub(crate) accept_all: bool,
     /// {programs} File of known findings [default: .seedstorm-accept beside the Compose file, or in the working
@@ -54,13 +54,18 @@ impl AcceptArgs {
         if !self.accept_all {
             return Ok(());
         }
-        let (file, added) = (self.file(&results.file), own.new_names(&results.tally));
+        let file = self.file(&results.file);
+        own.may_find_more = !own.has_finished();
         let (before, mut removed) = (accept::read(&file)?, Vec::new());
         for entry in &own.accept {
-            if entry.state == AcceptState::Fixed && accept::lists(&before, &entry.name) {
+            // Only a finished search knows all pairs that an entry for a table stands for.
+            let is_replaced = !own.may_find_more && !own.pairs_of_table(entry).is_empty();
+            if (entry.state == AcceptState::Fixed || is_replaced) && accept::lists(&before, &entry.name) {
                 removed.push(entry.clone());
             }
         }
+        own.accept.retain(|entry| !removed.contains(entry));
+        let added = own.new_names(&results.tally);
         accept::update(&file, &added, &removed)?;
         let mut entries = accept::read(&file)?;
         // The lines of the file may have moved, so only the entries from elsewhere are kept.

@@ -1,116 +1,10 @@
-//! Merges the results of an enumeration of calls, and arranges them as all reports show them.
+//! Merges the results of an enumeration of calls, and counts them.
 
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use seedstorm_base::json;
-use seedstorm_model::label::Label;
-use seedstorm_oracle::results::{AttemptEnd, CallFinding, CallResults, Gap, Injection, PointResult, Rule};
+use seedstorm_oracle::results::{AttemptEnd, CallResults, Gap, Injection, PointResult};
 use serde::{Deserialize, Serialize};
-
-use crate::accept::normalised;
-
-/// Findings that are reported together: the violations of one route and failed assertion, or similar warnings. There
-/// is at least one, and the best example is first.
-#[derive(Clone, Debug)]
-pub(crate) struct FindingGroup<'a>(pub Vec<&'a CallFinding>);
-
-impl<'a> FindingGroup<'a> {
-    /// Groups the violations among findings that are in the order of their identities.
-    pub(crate) fn of_violations(findings: &[&'a CallFinding]) -> Vec<Self> {
-        let violations = || findings.iter().copied().filter(|finding| !finding.rule.is_warning());
-        let others = || violations().filter(|finding| finding.race.is_none());
-        let mut groups: Vec<Self> = others().filter(|it| !it.variant.is_empty()).map(|it| Self(vec![it])).collect();
-        for finding in others().filter(|it| it.variant.is_empty()) {
-            let of_route = groups.iter_mut().filter(|group| group.0[0].route == finding.route);
-            match of_route.min_by_key(|group| group.0[0].rank != finding.rank) {
-                Some(group) => group.0.push(finding),
-                None => groups.push(Self(vec![finding])),
-            }
-        }
-        groups.extend(Self::of_races(violations().filter(|finding| finding.race.is_some())));
-        groups
-    }
-
-    /// One group for each kind of damage to a table. Those that a GET shows come first, then those with more pairs.
-    fn of_races(races: impl Iterator<Item = &'a CallFinding>) -> Vec<Self> {
-        let mut groups: Vec<Self> = Vec::new();
-        for finding in races {
-            match groups.iter_mut().find(|group| group.0[0].has_same_damage(finding)) {
-                Some(Self(all)) => {
-                    all.insert(all.partition_point(|it| it.precedence() < finding.precedence()), finding);
-                }
-                None => groups.push(Self(vec![finding])),
-            }
-        }
-        groups.sort_by_key(|group| (group.0[0].precedence().0, Reverse(group.0.len())));
-        groups
-    }
-
-    /// Groups the warnings among such findings by their rule, and by their service or status.
-    pub(crate) fn of_warnings(findings: &[&'a CallFinding]) -> Vec<Self> {
-        let mut groups: Vec<Self> = Vec::new();
-        for &finding in findings.iter().filter(|finding| finding.rule.is_warning()) {
-            match groups.iter_mut().find(|it| (it.0[0].rule, &it.0[0].variant) == (finding.rule, &finding.variant)) {
-                Some(Self(all)) => all.insert(all.partition_point(|it| it.is_lasting >= finding.is_lasting), finding),
-                None => groups.push(Self(vec![finding])),
-            }
-        }
-        // This puts deadlocks first.
-        groups.sort_by_key(|Self(all)| (all[0].rule, (all[0].rule == Rule::RaceError).then_some(&all[0].variant)));
-        groups
-    }
-
-    /// Such as `false_success, lost_work in DELETE /carts/#`.
-    pub(crate) fn title(&self) -> String {
-        let rules = Rule::ALL.into_iter().filter(|&rule| self.0.iter().any(|finding| finding.rule == rule));
-        format!("{} in {}", rules.map(Rule::name).collect::<Vec<_>>().join(", "), self.0[0].route)
-    }
-
-    /// The title with the summary of the first finding.
-    pub(crate) fn headline(&self) -> String {
-        format!("{}: {}", self.title(), self.0[0].summary)
-    }
-
-    /// The labelled details. Findings of the same run share their rows and one command to replay it.
-    pub(crate) fn rows(&self) -> Vec<(String, String)> {
-        let mut rows = Vec::new();
-        let (shown, other_races) = self.0.split_at(if self.0[0].race.is_some() { 1 } else { self.0.len() });
-        for (place, first) in shown.iter().enumerate() {
-            if self.0[..place].iter().any(|earlier| earlier.rank == first.rank) {
-                continue;
-            }
-            if place > 0 {
-                rows.push(("also".to_owned(), format!("{}, in another run:", first.rule.name())));
-            }
-            let start = rows.len();
-            for row in self.0.iter().filter(|finding| finding.rank == first.rank).flat_map(|finding| &finding.details) {
-                if Label::of(row) != Some(Label::Replay) && !rows[start..].contains(row) {
-                    rows.push(row.clone());
-                }
-            }
-            rows.extend((!first.other_routes.is_empty()).then(|| ("covers".to_owned(), first.other_routes.join(", "))));
-            rows.extend(Label::Replay.position_in(&first.details).map(|place| first.details[place].clone()));
-        }
-        rows.extend(other_races.iter().map(|finding| ("also".to_owned(), pair_with_values(finding))));
-        // Compose would take a single `$` for the start of a variable.
-        let quoted = |finding: &&CallFinding| json::to_string(&normalised(&finding.entry())).replace('$', "$$");
-        let names: Vec<String> = shown.iter().map(quoted).collect();
-        rows.push(Label::Intended.row(format!("x-seedstorm: {{accept: [{}]}}", names.join(", "))));
-        rows
-    }
-}
-
-/// Such as `PUT /a with PUT /b: t.n of row 1 is 47; allowed: 44, in either order`.
-fn pair_with_values(finding: &CallFinding) -> String {
-    let text = |label: Label| label.position_in(&finding.details).map(|place| &finding.details[place].1);
-    let pair = format!("{} with {}", finding.route, finding.race.as_ref().map_or("", |race| &race.other_route));
-    match text(Label::Result).zip(text(Label::Allowed)) {
-        Some((result, allowed)) => format!("{pair}: {result}; allowed: {allowed}"),
-        None => pair,
-    }
-}
 
 /// How much of an enumeration has been done.
 #[derive(Clone, Copy, Debug, Default)]
@@ -266,30 +160,7 @@ pub(crate) fn merge(into: &mut Option<CallResults>, other: Option<CallResults>) 
 
 #[cfg(test)]
 mod tests {
-    use seedstorm_oracle::results::Race;
-
     use super::*;
-
-    fn finding(rule: Rule, route: &str, variant: &str, rank: u32) -> CallFinding {
-        let [route, variant, summary] = [route, variant, ""].map(str::to_owned);
-        let details = vec![("fault".to_owned(), rank.to_string()), Label::Replay.row(rule.name().to_owned())];
-        let (other_routes, family, reproducer, race, view, formerly) = Default::default();
-        CallFinding {
-            rule,
-            route,
-            other_routes,
-            family,
-            variant,
-            rank,
-            summary,
-            details,
-            is_lasting: rank == 9,
-            reproducer,
-            race,
-            view,
-            formerly,
-        }
-    }
 
     #[test]
     fn an_enumeration_is_incomplete_until_all_attempts_are_made() {
@@ -303,53 +174,5 @@ mod tests {
         assert_eq!(incomplete([0, 1, 1], true), Some((0, Some(1), None)));
         assert_eq!(incomplete([0; 3], false), Some((0, None, None)));
         assert_eq!([incomplete([1, 1, 0], true), incomplete([0; 3], true)], [None, None]);
-    }
-
-    #[test]
-    fn races_are_grouped_by_their_damage_and_a_visible_one_leads() {
-        let race = |route, table: &str, rank, is_visible| {
-            let (other_route, other_tables) = ("PUT /x".into(), Vec::new());
-            let race = Some(Race { table: table.into(), is_of_count: false, other_route, other_tables, is_visible });
-            let mut finding = CallFinding { race, ..finding(Rule::LostUpdate, route, table, rank) };
-            let values = [Label::Result.row("n is 1".into()), Label::Allowed.row("2".into())];
-            finding.details.extend(values.into_iter().filter(|_| !is_visible));
-            finding
-        };
-        let all = [race("PUT /a", "s", 1, false), race("PUT /a", "t", 2, false), race("PUT /b", "t", 3, true)];
-        let groups = FindingGroup::of_violations(&Vec::from_iter(&all));
-        let expected = [
-            ("fault", "3"),
-            ("replay it", "lost_update"),
-            ("also", "PUT /a with PUT /x: n is 1; allowed: 2"),
-            ("intended?", "x-seedstorm: {accept: [\"lost_update PUT /b with PUT /x\"]}"),
-        ];
-        assert_eq!(groups.len(), 2);
-        assert_eq!(groups[0].rows(), expected.map(|(label, text)| (label.to_owned(), text.to_owned())));
-    }
-
-    #[test]
-    fn findings_are_grouped_by_route_and_assertion_or_by_status() {
-        let all = [
-            finding(Rule::FalseSuccess, "PUT /a", "x", 1),
-            finding(Rule::FalseSuccess, "PUT /a", "y", 2),
-            finding(Rule::LostWork, "PUT /a", "", 2),
-            finding(Rule::NoRecovery, "PUT /a", "", 3),
-            finding(Rule::NoRecovery, "PUT /b", "", 4),
-            finding(Rule::WrongStatus, "PUT /a", "401", 5),
-            finding(Rule::WrongStatus, "PUT /b", "401", 6),
-            finding(Rule::PartialWrite, "PUT /a", "", 7),
-            finding(Rule::PartialWrite, "PUT /b", "", 9),
-        ];
-        let all = Vec::from_iter(&all);
-        let groups = [FindingGroup::of_violations(&all), FindingGroup::of_warnings(&all)].concat();
-        let titles = [
-            "false_success, no_recovery in PUT /a",
-            "false_success, lost_work in PUT /a",
-            "no_recovery in PUT /b",
-            "wrong_status in PUT /a",
-            "partial_write in PUT /b",
-        ];
-        assert_eq!(Vec::from_iter(groups.iter().map(FindingGroup::title)), titles);
-        assert_eq!([groups[0].rows().len(), groups[1].rows().len()], [6, 3]);
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! `planner` decides what runs next, and its first comment has the whole order. `ledger` holds what is known. `driver`
 //! owns the threads and the clock. Each of its workers has a run without faults, its `trunk`, and branches from that
-//! for the attempts that it takes. After a command that ran out of time, `selecting` first searches with fewer tests.
+//! for the attempts that it takes.
 
 mod catalog;
 mod driver;
@@ -60,5 +60,5 @@ pub(crate) fn enumerate(
     let stepping = Stepping { idle: IDLE, settle: SETTLE, follows_loopback: true, ..Stepping::default() };
     let mut runs = Runs::new(runner, scenario, plan, stepping, options.stop)?;
     runs.has_only_races = options.has_only_races;
-    Ok(selecting::search(&runs, options))
+    Ok(driver::run(runs, options))
 }

@@ -5,8 +5,8 @@ use seedstorm_base::digits::plural;
 use seedstorm_cli::report::terminal::{clipped, count};
 use seedstorm_cli::terminal::progress::Progress;
 
-use super::call_summary::FindingGroup;
 use super::calls::{self, Certainty, Dismissal};
+use super::finding_groups::FindingGroup;
 use super::report::calls::{why_no_point, workload_text};
 use super::stages::events::{SuiteEvent, SuiteListener};
 

@@ -38,7 +38,7 @@ pub(crate) fn complete<'a>(scenario: &'a ScenarioResults, report: &mut ScenarioR
         }
     }
     let Some(calls) = &own.calls else { return };
-    report.checks.extend(routes::checks(calls));
+    report.checks.extend(routes::checks(calls, &calls::violations(scenario)));
     report.tables.routes = routes::table(calls);
     report.tables.faults.take_if(|faults| faults.is_empty());
     if let violations @ 1.. = calls::violations(scenario).len() as u64 {
@@ -68,6 +68,8 @@ pub(crate) fn reword(scenario: &ScenarioResults, wording: &mut Wording) {
         wording.failed = ("FAILS", failures(scenario));
     } else if !calls::violations(scenario).is_empty() {
         wording.failed.1 = failures(scenario);
+    } else if SuiteResults::of(scenario).may_find_more && tally.findings.is_empty() {
+        wording.failed.1 = calls::MAY_FIND_MORE.to_owned();
     }
 }
 

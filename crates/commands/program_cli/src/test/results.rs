@@ -39,6 +39,9 @@ pub(crate) struct SuiteResults {
     /// The known findings of a suite, which do not change the verdict.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) accept: Vec<AcceptEntry>,
+    /// Whether `--accept-all` has written the findings of a search that has not finished.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) may_find_more: bool,
 }
 
 impl SuiteResults {
@@ -79,6 +82,12 @@ impl SuiteResults {
         self.incomplete.is_some() || matches!(self.extent, Some(Extent::OutOfTime(_)))
     }
 
+    /// Whether a further command would have no run to make that this one has not made.
+    pub(super) fn has_finished(&self) -> bool {
+        let counts = self.calls.as_ref().map(CallCounts::of).unwrap_or_default();
+        !self.is_incomplete() && !self.has_untried_calls() && counts.missing + counts.pairs_left + counts.last_pass == 0
+    }
+
     /// The other shards try the calls that one leaves.
     fn has_untried_calls(&self) -> bool {
         let calls = self.calls.as_ref().filter(|calls| self.call_shards.is_none() && !has_no_point(calls));
@@ -95,6 +104,8 @@ impl Section for SuiteResults {
     fn verdict(&self) -> CampaignVerdict {
         if self.new_call_findings().iter().any(|finding| !finding.rule.is_warning()) {
             CampaignVerdict::Safety
+        } else if self.may_find_more {
+            CampaignVerdict::Endless
         } else if self.is_incomplete() || self.has_untried_calls() {
             CampaignVerdict::Incomplete
         } else {
@@ -109,6 +120,7 @@ impl Section for SuiteResults {
             return Err(format!("makes other calls than in the other results; {remedy}"));
         }
         self.add_accepted(other.accept);
+        self.may_find_more |= other.may_find_more;
         self.call_reports.extend(other.call_reports);
         self.call_shards = self.call_shards.max(other.call_shards);
         self.incomplete = self.incomplete.or(other.incomplete);

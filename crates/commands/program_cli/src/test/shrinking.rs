@@ -141,7 +141,7 @@ fn reaimed(search: &mut Search<'_>, candidate: Scenario) -> Option<Scenario> {
     search.runs += 1;
     let plan = search.runner.plan(&candidate, candidate.faults.seeds.over(Seeds::derive(Seed(0)))).ok()?;
     match reaim(search.runner, &candidate, &plan, search.stop).ok()? {
-        Reaimed::Aimed(run) => Some(run.0),
+        Reaimed::Aimed(run, _) => Some(run.0),
         Reaimed::Gone(_) | Reaimed::Stopped => None,
     }
 }

@@ -35,7 +35,8 @@ use seedstorm_cli::terminal::events::{Activity, Event, Listener};
 use seedstorm_diagnosis::selection::select_test;
 use seedstorm_oracle::results::WriteRoute;
 
-use super::call_summary::{CallCounts, FindingGroup, Incomplete, has_no_point};
+use super::call_summary::{CallCounts, Incomplete, has_no_point};
+use super::finding_groups::FindingGroup;
 use super::results::SuiteResults;
 use crate::accept::lists_test;
 use crate::project::recheck;

@@ -204,8 +204,7 @@ mod tests {
         let first = all.iter().filter(|it| it.is_first_of_route() && it.fault == Injection::Duplicate);
         assert_eq!(Vec::from_iter(first.map(|it| &*it.call.call.shape)), ["INSERT INTO a"]);
         assert!(all.iter().any(|it| it.is_first_of_route() && it.fault == Injection::Outage));
-        let logs = "PUT /a -> 200; api>db SELECT FROM a; api>db UPDATE a; api>db INSERT INTO log";
-        let all = attempts(&reference(logs), &Plain).0;
+        let all = attempts(&reference("PUT /a -> 200; api>db SELECT FROM a; api>db UPDATE a"), &Plain).0;
         assert!(all.iter().all(|it| !it.is_first_of_route() || it.fault != Injection::Duplicate));
     }
 

@@ -61,6 +61,17 @@ pub struct Hold {
     pub keeps_locks: bool,
 }
 
+/// What is read after a single request.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Look {
+    /// The tables in which a user would miss the rest of a request that has failed halfway.
+    NeededRows,
+    /// All tables that it changes.
+    AllRows,
+    /// The answers to the GETs of its test.
+    Answers,
+}
+
 /// The scripts of a pair, which differ only in what they read.
 #[derive(Default)]
 pub struct Plan {
@@ -142,19 +153,19 @@ fn look_at_deleted(reference: &Reference, index: usize, other: &Request) -> Opti
     Some(Request { route: route.into(), line, body: String::new(), ..removal.clone() })
 }
 
-/// That GET, and those nearby that read these tables.
-fn looks(reference: &Reference, index: usize, deleted: Option<Request>, tables: &[ComparedTable]) -> Vec<Request> {
-    let mut looks = Vec::from_iter(deleted);
+/// The first few of these GETs that have different routes.
+fn looks<'a>(reads: impl Iterator<Item = &'a Request>) -> Vec<Request> {
+    let mut routes = BTreeSet::new();
+    reads.filter(|text| routes.insert(&text.route)).take(MOST_LOOKS).cloned().collect()
+}
+
+/// The GETs near a step that read these tables.
+fn reads_of<'a>(reference: &'a Reference, index: usize, tables: &[ComparedTable]) -> Vec<&'a Request> {
     let keys: BTreeSet<String> = tables.iter().map(|it| key_of(&it.table)).collect();
     let shows_table =
         |step: &Step| foreground(step).flat_map(|it| &it.tables).any(|it| keys.contains(&key_of(&it.table)));
     let reads = reference.steps_around(index).filter(|step| is_read_of(reference, index, step) && shows_table(step));
-    for text in reads.filter_map(|step| step.text.as_deref()) {
-        if looks.len() < MOST_LOOKS && looks.iter().all(|known| known.route != text.route) {
-            looks.push(text.clone());
-        }
-    }
-    looks
+    reads.filter_map(|step| step.text.as_deref()).collect()
 }
 
 fn time_to_read(reference: &Reference, steps: &[&Step]) -> Span {
@@ -247,7 +258,8 @@ impl Attempt {
         let tables = reference.tables.changed_by(&steps);
         let reads = Vec::from_iter(later_reads(reference, self.step).take(MOST_READS));
         let deleted = race.other.as_ref().and_then(|other| look_at_deleted(reference, self.step, other));
-        let (deletes, looks) = (deleted.is_some(), looks(reference, self.step, deleted, &tables));
+        let (deletes, looks) =
+            (deleted.is_some(), looks(deleted.iter().chain(reads_of(reference, self.step, &tables))));
         Plan {
             rows: rows(reference, step, tables.clone(), false).map(script),
             rows_in_request: rows(reference, step, tables.clone(), true).map(script),
@@ -279,17 +291,28 @@ impl Attempt {
     }
 
     /// The script that sends its request again after this time if it fails, and then once more. Returns `None` if the
-    /// request cannot be copied.
+    /// request cannot be copied, or if there is nothing to read.
     #[must_use]
-    pub fn retry(&self, reference: &Reference, after: Span) -> Option<Script> {
+    pub fn retry(&self, reference: &Reference, after: Span, look: Look) -> Option<Script> {
         let step = Some(&reference.record.steps[self.step]).filter(|step| step.is_http1())?;
+        let reading = match look {
+            Look::NeededRows => rows(reference, step, reference.tables.needed_from(step), false).unwrap_or_default(),
+            Look::AllRows => rows(reference, step, reference.tables.changed_by(&[step]), false)?,
+            // After a removal, a GET rightly answers 404.
+            Look::Answers => {
+                let is_read =
+                    |it: &&Step| it.request.call.kind == CallKind::Read && reference.has_same_server(it, step);
+                let reads = reference.steps_around(self.step).filter(is_read).filter_map(|it| it.text.as_deref());
+                Reading::Answers(Some(looks(reads)).filter(|reads| !reads.is_empty())?)
+            }
+        };
         let again = Send { at: after, ..Send::default() };
         Some(Script {
             sends: vec![Send::default(), again.clone(), again],
             order: Order::Retrying,
             read_at: after + time_to_read(reference, &[step]),
-            reading: rows(reference, step, reference.tables.needed_from(step), false).unwrap_or_default(),
-            counted_calls: counted_calls(reference, &[step]),
+            reading,
+            counted_calls: if look == Look::NeededRows { counted_calls(reference, &[step]) } else { Vec::new() },
             expected: None,
         })
     }

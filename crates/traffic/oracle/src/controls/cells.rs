@@ -113,7 +113,7 @@ impl Script {
     fn shows_only_records(&self, expected: &Expected) -> bool {
         let is_record = |Cell { table, place, .. }: &Cell| match place {
             Place::Column(_, column) => is_revision(column) || is_time(column),
-            _ => self.table(table).is_some_and(|it| it.is_log),
+            _ => self.is_log(table, expected),
         };
         let values = expected.alone.iter().take(1).flat_map(|once| &once.values);
         expected.cells.iter().zip(values).all(|(cell, value)| is_record(cell) || !cell.is_changed(value))

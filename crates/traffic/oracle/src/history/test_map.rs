@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use seedstorm_base::rng::content_hash;
 use seedstorm_wire::WriteKind;
 use serde::{Deserialize, Serialize};
 
+use super::route_of;
 use crate::record::{Step, is_mutating};
 use crate::reference::Reference;
 use crate::tables::{ROUTES_OF_LOG, key_of, written_by};
@@ -13,14 +13,16 @@ use crate::tables::{ROUTES_OF_LOG, key_of, written_by};
 /// A call is common if this many routes that only read make it.
 const ROUTES_OF_COMMON_CALL: usize = 2;
 
+/// A test that has passed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct SeenTest {
-    name: String,
+pub struct SeenTest {
+    /// Its name.
+    pub name: String,
     /// Hashes of the write routes in which it succeeds.
-    routes: BTreeSet<u64>,
+    pub routes: BTreeSet<u64>,
     /// Whether it always runs, because a rule needs what it shows, or because another test needs it.
-    is_kept: bool,
+    pub is_kept: bool,
 }
 
 /// The tests that any command has seen, in the order in which they were first seen.
@@ -53,27 +55,29 @@ fn excuses(reference: &Reference) -> Vec<&Step> {
     reads.chain(logs.flat_map(|steps| steps.into_values().take(ROUTES_OF_LOG))).chain(of_queues.into_values()).collect()
 }
 
+/// The tests of a recording. One that fails must run again, and so is not among them.
+pub(super) fn passed_tests(reference: &Reference) -> Vec<SeenTest> {
+    let mut routes: BTreeMap<&str, BTreeSet<u64>> = BTreeMap::new();
+    for step in reference.record.steps.iter().filter(|step| step.is_mutating() && step.has_succeeded()) {
+        step.tests.iter().for_each(|test| _ = routes.entry(test).or_default().insert(route_of(reference, step)));
+    }
+    let kept: BTreeSet<_> = excuses(reference).into_iter().flat_map(|step| &step.tests).collect();
+    let passed = reference.test_names().filter(|name| !reference.failing_tests().contains(name));
+    let routes_of = |name: &str| routes.get(name).cloned().unwrap_or_default();
+    passed.map(|it| SeenTest { name: it.to_string(), routes: routes_of(it), is_kept: kept.contains(it) }).collect()
+}
+
 impl TestMap {
-    /// Adds the tests of a recording. A whole one also removes those that no longer exist.
-    pub(super) fn add(&mut self, reference: &Reference, is_whole: bool) {
-        let mut routes: BTreeMap<&str, BTreeSet<u64>> = BTreeMap::new();
-        for step in reference.record.steps.iter().filter(|step| step.is_mutating() && step.has_succeeded()) {
-            step.tests.iter().for_each(|test| _ = routes.entry(test).or_default().insert(content_hash(step.route())));
+    /// Adds the tests of a recording. A whole one also removes the others.
+    pub(super) fn add(&mut self, tests: &[SeenTest], is_whole: bool) {
+        let mut new: BTreeMap<&str, &SeenTest> = tests.iter().map(|test| (&*test.name, test)).collect();
+        self.0.retain(|test| !is_whole || new.contains_key(&*test.name));
+        for test in &mut self.0 {
+            if let Some(now) = new.remove(&*test.name) {
+                *test = SeenTest { is_kept: test.is_kept || now.is_kept, ..now.clone() };
+            }
         }
-        let names: BTreeSet<&str> = reference.test_names().map(|name| &**name).collect();
-        self.0.retain(|test| !is_whole || names.contains(&*test.name));
-        let mut places: BTreeMap<String, usize> = self.0.iter().map(|test| test.name.clone()).zip(0..).collect();
-        let kept: BTreeSet<&str> = excuses(reference).into_iter().flat_map(|it| &it.tests).map(|it| &**it).collect();
-        // A test that fails must run again.
-        for name in reference.test_names().filter(|name| !reference.failing_tests().contains(name)) {
-            let place = *places.entry(name.to_string()).or_insert_with(|| {
-                self.0.push(SeenTest { name: name.to_string(), ..SeenTest::default() });
-                self.0.len() - 1
-            });
-            let test = &mut self.0[place];
-            test.routes = routes.get(&**name).cloned().unwrap_or_default();
-            test.is_kept |= kept.contains(&**name);
-        }
+        self.0.extend(tests.iter().filter_map(|test| new.remove(&*test.name)).cloned());
     }
 
     pub(super) fn names(&self) -> impl Iterator<Item = &str> {
@@ -97,16 +101,14 @@ impl TestMap {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
+    use seedstorm_base::rng::content_hash;
 
     use super::*;
     use crate::tests::reference;
 
     fn map(tests: &[(&str, &str)]) -> TestMap {
         let run: String = tests.iter().map(|(name, steps)| format!("test {name}; {steps}; pass {name};")).collect();
-        let mut map = TestMap::default();
-        map.add(&reference(&run), true);
-        map
+        TestMap(passed_tests(&reference(&run)))
     }
 
     #[test]
@@ -114,7 +116,7 @@ mod tests {
         let [a, b] = ["PUT /a -> 200; api>db UPDATE a", "PUT /b -> 200; api>db UPDATE b"];
         let mut map = map(&[("refused", "PUT /a -> 401"), ("a1", a), ("a2", a), ("b1", b), ("read", "GET /a -> 200")]);
         assert_eq!(map.needless(&|_| true), ["refused", "a2", "read"]);
-        let wanted = content_hash(&Arc::<str>::from("PUT /b"));
+        let wanted = content_hash(&"PUT /b");
         assert_eq!(map.needless(&|route| route == wanted), ["refused", "a1", "a2", "read"]);
         map.keep(&|name| name.starts_with('a'));
         assert_eq!(map.needless(&|_| true), ["refused", "read"]);

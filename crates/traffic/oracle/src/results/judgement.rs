@@ -6,10 +6,14 @@ use serde::{Deserialize, Serialize};
 
 use super::{AttemptEnd, AttemptResult, CallResults, Injection};
 
-/// Why the effect of a request was not compared. Of several reasons for one route, the first counts.
+/// Why the effect of a request was not compared, or only partly. Of several reasons for one route, the first counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Unjudged {
+    /// One statement reads a table and writes to it, and no other request can run in between.
+    OneStatement,
+    /// Some of its pairs have not raced, or the tests that were not recorded may add some.
+    PairsLeft,
     /// Its runs are still to be made, or belong to another shard.
     NotTried,
     /// Its runs have given no verdict.
@@ -49,10 +53,20 @@ pub enum Unjudged {
 }
 
 impl Unjudged {
+    /// Whether such a route is partly judged.
+    #[must_use]
+    pub fn is_partial(self) -> bool {
+        self <= Self::PairsLeft
+    }
+
     /// What applies to such routes, and what the user can do about it.
     #[must_use]
     pub const fn words(self) -> [&'static str; 2] {
         match self {
+            Self::OneStatement => {
+                ["one statement checks and writes, so its race is not tried", "make sure that a constraint backs it"]
+            }
+            Self::PairsLeft => ["pairs are left, or later tests may add some", "repeat the command, or use --for"],
             Self::NotTried | Self::Unrelated => {
                 ["their faults or races are not tried yet", "allow more time with --for"]
             }
@@ -90,9 +104,18 @@ pub struct WriteRoute {
     pub obstacle: Option<Unjudged>,
     /// Why its effect was not compared, unless it was.
     pub not_judged: Option<Unjudged>,
+    /// Whether that relies on the runs of earlier commands.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub by_earlier_commands: bool,
 }
 
 impl WriteRoute {
+    /// Whether any of its effects was compared.
+    #[must_use]
+    pub fn is_at_least_partly_judged(&self) -> bool {
+        self.not_judged.is_none_or(Unjudged::is_partial)
+    }
+
     /// Such as `PATCH /cards/# (401)`.
     #[must_use]
     pub fn with_statuses(&self) -> String {
@@ -114,7 +137,7 @@ fn why_unjudged(attempts: &[AttemptResult]) -> Option<Unjudged> {
 }
 
 impl CallResults {
-    /// Fills [`WriteRoute::not_judged`] from the attempts. A route with a violation counts as judged.
+    /// Fills [`WriteRoute::not_judged`] from the attempts. A route with a violation is at least partly judged.
     pub fn judge_routes(&mut self) {
         let mut attempts: BTreeMap<&str, Vec<AttemptResult>> = BTreeMap::new();
         for point in &self.points {
@@ -122,11 +145,13 @@ impl CallResults {
         }
         for route in &mut self.write_routes {
             let own = attempts.get(route.route.as_str()).map_or(&[][..], Vec::as_slice);
-            let is_violated = own.iter().any(|it| it.end == AttemptEnd::Violated)
-                || self.unconfirmed.iter().any(|finding| finding.route == route.route);
+            let is_violated = own.iter().any(|it| it.end == AttemptEnd::Violated);
             let is_pending = own.is_empty() && !self.has_reference;
             let of_attempts = if is_pending { Some(Unjudged::NotTried) } else { why_unjudged(own) };
-            route.not_judged = route.obstacle.or(of_attempts).filter(|_| !is_violated);
+            let is_left = |it: &AttemptResult| it.fault == Injection::Overtake && it.end == AttemptEnd::NotTried;
+            let pairs_left = (!self.has_reference || own.iter().any(is_left)).then_some(Unjudged::PairsLeft);
+            let why = route.obstacle.filter(|it| !it.is_partial()).or(of_attempts).filter(|_| !is_violated);
+            route.not_judged = why.or(pairs_left).or(route.obstacle.filter(|it| it.is_partial()));
         }
     }
 
@@ -165,13 +190,7 @@ mod tests {
             (vec![(Overtake, Recovered, unread), (Overtake, NotTried, None)], unread),
             (vec![(Overtake, Recovered, unread), (Overtake, Recovered, None)], None),
         ] {
-            let attempt = |&(fault, end, blind_spot)| AttemptResult {
-                fault,
-                end,
-                excused: 0,
-                awaits_last_pass: false,
-                blind_spot,
-            };
+            let attempt = |&(fault, end, blind_spot)| AttemptResult { end, blind_spot, ..AttemptResult::new(fault) };
             assert_eq!(why_unjudged(&Vec::from_iter(attempts.iter().map(attempt))), expected, "{attempts:?}");
         }
     }

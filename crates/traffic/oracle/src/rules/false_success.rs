@@ -1,17 +1,20 @@
 //! `false_success`: a mutating request gets its usual success status, and a test fails without having seen an error.
+//! If a write is missing, it is enough that a later GET answers differently.
 
 use seedstorm_proxy::Origin;
-use seedstorm_wire::CallKind;
+use seedstorm_wire::{Answer, CallKind};
 
-use super::Objection;
+use super::{Objection, describe_cell, describe_values};
 use crate::comparison::Comparison;
 use crate::experiment::Procedure;
 use crate::record::{TestFailure, TestRun};
 use crate::results::{Injection, Rule};
+use crate::script::{Place, Reading};
 use seedstorm_model::label::Label;
 
 /// How many failed tests are examined. The first may fail because of the freeze alone.
 const MOST_TESTS: usize = 3;
+const SUMMARY: &str = "a request reports success, but its effect is wrong";
 
 pub(super) fn check(run: Comparison<'_>) -> Vec<Objection> {
     let claims_success = run.claims_success() || run.has_emptied_answer();
@@ -24,6 +27,32 @@ pub(super) fn check(run: Comparison<'_>) -> Vec<Objection> {
         tests.retain(|test| test.name == *name);
     }
     tests.into_iter().take(MOST_TESTS).filter_map(|test| objection(run, test)).collect()
+}
+
+/// Judges a script that sends a request once, and then the GETs of its test.
+pub(super) fn check_reads(run: Comparison<'_>) -> Option<Objection> {
+    let ((played, values, expected), script) = (run.outcome()?, run.experiment.script()?);
+    let (Reading::Answers(reads), [said], [once, _, late]) = (&script.reading, &played.said[..], &expected.allowed[..])
+    else {
+        return None;
+    };
+    let status = |route| played.state.status_of(route)?.parse().ok().map(Answer::Http);
+    let has_error = reads.iter().any(|read| status(&read.route).is_none_or(Answer::is_server_error));
+    if !said.is_like(&run.usual.said()) || run.missing_writes().is_empty() || run.has_other_write() || has_error {
+        return None;
+    }
+    // A value that differs after a later request depends on the time or on random numbers.
+    let differs = |&index: &usize| once.values[index] == late.values[index] && values[index] != once.values[index];
+    let index = (0..values.len()).filter(differs).min_by_key(|&index| expected.cells[index].place == Place::Count)?;
+    let shown = describe_values(&expected.cells[index], &[&values[index], &once.values[index]]);
+    let mut objection = Objection::new(Rule::FalseSuccess, run, SUMMARY)
+        .line("answer", format!("{}, as without the fault", said.answer))
+        .statements("missing", &run.missing_writes())
+        .waited(run)
+        .line(Label::Result.name(), format!("{} is {}", describe_cell(&expected.cells[index]), shown[0]))
+        .line(Label::Allowed.name(), format!("{}, as without the fault", shown[1]));
+    objection.finding.formerly.push(Rule::PartialWrite);
+    Some(objection)
 }
 
 /// A server that has finished its work and has restarted may have forgotten the test's login, which is no lost effect.
@@ -51,7 +80,7 @@ fn is_rejected_at_once(run: Comparison<'_>) -> bool {
 fn objection(run: Comparison<'_>, test: &TestRun) -> Option<Objection> {
     let failure = test.failure.as_ref()?;
     let assertion = if failure.place.is_empty() { test.name.to_string() } else { failure.place.clone() };
-    let objection = Objection::new(Rule::FalseSuccess, run, "a request reports success, but its effect is wrong")
+    let objection = Objection::new(Rule::FalseSuccess, run, SUMMARY)
         // Each invented name has a test of its own.
         .variant(if run.usual.family.is_some() { String::new() } else { assertion })
         .answer(run)

@@ -46,7 +46,9 @@ pub(super) fn check(run: Comparison<'_>) -> Option<Objection> {
     let mut other_tables: BTreeSet<&str> = damaged.map(|index| &*race.expected.cells[index].table).collect();
     other_tables.remove(&*cell.table);
     let (table, other_tables) = (cell.table.to_string(), other_tables.into_iter().map(str::to_owned).collect());
-    objection.finding.race = Some(results::Race { table, is_of_count, other_route, other_tables, is_visible: false });
+    let column = columns(&race, &[difference.cell]).pop();
+    objection.finding.race =
+        Some(results::Race { table, is_of_count, column, other_route, other_tables, is_visible: false });
     Some(objection)
 }
 

@@ -20,7 +20,7 @@ fn sets_value(call: &StepCall, column: &str) -> bool {
     all.any(|it| it.split(" RETURNING ").next().and_then(|it| it.strip_suffix(" = ?")).is_some_and(is_of_column))
 }
 
-/// Whether a read has found no row with certain values, A inserts one, and B inserts one or gives a row these values.
+/// Whether a read has looked for rows with certain values, A inserts one, and B inserts one or gives a row these values.
 /// No index excludes overlapping ranges.
 fn checks_absence(lanes: &Lanes<'_>, read: &StepCall) -> bool {
     let inserts = |call: &StepCall| {
@@ -33,7 +33,7 @@ fn checks_absence(lanes: &Lanes<'_>, read: &StepCall) -> bool {
         !named_by(call).is_disjoint(&named_by(read)) && columns.any(|column| sets_value(call, column))
     };
     let second_fills = lanes.of_request(true).any(|call| inserts(call) || renames(call));
-    read.is_empty && !has_range && lanes.after_hold().any(inserts) && second_fills
+    !has_range && lanes.after_hold().any(inserts) && second_fills
 }
 
 /// The advice for a request that acts on an outdated read.
@@ -41,7 +41,14 @@ pub(super) fn of_read(lanes: &Lanes<'_>) -> Option<&'static str> {
     let read = lanes.read?;
     Some(match LOCKS.iter().any(|lock| text_of(read).contains(lock)) {
         _ if !is_sql(read) => "make the read and the write one atomic operation, or take a lock before the read",
-        _ if checks_absence(lanes, read) => "add a unique index on what the read looks for, and handle its error",
+        _ if checks_absence(lanes, read) && read.is_empty => {
+            "add a unique index on what the read looks for, and handle its error"
+        }
+        // `EXISTS` and `count` return a row even if they find none.
+        false if checks_absence(lanes, read) => {
+            "add a unique index if a value may occur only once; otherwise let both requests lock a parent row before \
+             they read"
+        }
         true if !read.is_in_transaction => "the lock ends with the read; put the read and the write in one transaction",
         true => return None,
         false => "let both requests lock the same row before they read, and keep the lock until they have written",

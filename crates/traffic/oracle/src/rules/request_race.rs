@@ -7,6 +7,7 @@ use crate::comparison::Comparison;
 use crate::experiment::Pair;
 use crate::lanes::Lanes;
 use crate::results::Rule;
+use crate::success::Said;
 use crate::tables::{key_of, written_by};
 use seedstorm_model::label::Label;
 use seedstorm_model::race::{RaceResult, RaceView, Sent};
@@ -15,7 +16,8 @@ pub(super) fn check(run: Comparison<'_>) -> Option<Objection> {
     let (together, in_sequence) = (run.pair()?, run.usual.in_sequence?);
     // Removing something twice is harmless.
     let deletes = run.usual.writes.iter().any(|write| write.kind == WriteKind::Delete);
-    let have_succeeded = run.said_twice()?.iter().all(|said| said.is_success([&run.usual.said()]));
+    let is_success = |said: &Said| in_sequence.answers.contains(&said.answer) && said.is_success([&run.usual.said()]);
+    let have_succeeded = run.said_twice()?.iter().all(is_success);
     if !have_succeeded
         || deletes
         || together.successes() <= in_sequence.successes()
@@ -100,8 +102,8 @@ mod tests {
     }
 
     #[test]
-    fn a_second_audit_row_or_a_refusal_in_the_body_is_no_race() {
-        check(&IN_TURN.replace("INTO users", "INTO audit"), &TOGETHER.replace("INTO users", "INTO audit"), "");
+    fn a_form_that_is_shown_again_or_a_refusal_in_the_body_is_no_race() {
+        check(IN_TURN, &edit(TOGETHER, "POST /users -> 201", "POST /users -> 200"), "");
         check(IN_TURN, &edit(TOGETHER, "POST /users -> 201", "POST /users -> 201 [outline 2]"), "");
     }
 

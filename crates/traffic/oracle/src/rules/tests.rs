@@ -91,7 +91,7 @@ fn a_finding_lists_at_most_three_statements() {
 fn the_evidence_names_the_route_and_has_the_details() {
     let case = Case::new(USUAL, DOUBLED);
     let objection = Objection::new(Rule::DoubleWrite, case.comparison(), "it is doubled");
-    assert_eq!(objection.finding.name(), "double_write POST /orders");
+    assert_eq!(objection.finding.entry(), "double_write POST /orders");
     assert_eq!(objection.finding.rank, 0);
     assert_eq!(objection.evidence().kind, "in POST /orders, it is doubled");
     assert_eq!(objection.evidence().values, objection.finding.details);

@@ -1,9 +1,7 @@
-use seedstorm_wire::Table;
-
 use super::Race;
 use crate::harmless::Harmless;
-use crate::script::{ComparedTable, Order, Reading, Request, Script, Send};
-use crate::tests::{Case, PUSH, played};
+use crate::script::{ComparedTable, Order, Request, Script, Send};
+use crate::tests::{Case, PUSH, compared, played, reading};
 
 /// What a race gives.
 #[derive(Debug, PartialEq)]
@@ -28,15 +26,11 @@ fn judge_calls(call: &str, controls: &[&str], together: &str, change: fn(&mut Co
         played
     };
     let mut case = Case::new("POST /a -> 200", "fault overtake; POST /a -> 200; api>db UPDATE t -> ok [broken]");
-    let (ignored, is_unread, is_log, is_purged) = Default::default();
-    let table = Table { schema: None, name: "t".into() };
-    let mut table = ComparedTable { table, is_counted: true, ignored, is_unread, is_log, is_purged };
-    change(&mut table);
     let other = (controls.len() > 3).then(|| Request { route: "POST /b".into(), ..Request::default() });
     let mut script = Script {
         sends: vec![Send::default(), Send { other, ..Send::default() }],
         order: Order::Overtaking,
-        reading: Reading::Rows { link: ["api".into(), "db".into()], tables: vec![table], before_table: None },
+        reading: reading(compared(change)),
         counted_calls: vec![call.into()],
         ..Script::default()
     };
@@ -98,10 +92,11 @@ fn a_request_that_succeeds_must_not_lose_its_effect_if_each_order_refuses_one() 
 }
 
 #[test]
-fn a_refusal_in_the_body_is_no_success() {
+fn a_refusal_in_the_body_or_a_status_that_no_order_gives_is_no_success() {
     let controls = ["| 1 n=0", "200 | 1 n=1", "200 200 | 1 n=2"];
     assert_eq!(judge(&controls, "200 200 | 1 n=1"), Violation);
     assert_eq!(judge(&controls, "200! 200 | 1 n=1"), Serial);
+    assert_eq!(judge(&["| 1 n=0", "303 | 1 n=1", "303 303 | 1 n=2"], "200 303 | 1 n=1"), Serial);
 }
 
 #[test]

@@ -10,6 +10,7 @@ use super::procedure::LONGEST_OUTAGE;
 use super::row_reader::RowReader;
 use super::{ANSWER_WITHIN, Stage, Stepper, UP_WITHIN};
 use crate::record::{Played, QUIET, Step, StepCall};
+use crate::results::Injection;
 use crate::script::{Order, Reading, Request, Script, has_idempotency_key};
 use crate::success::Said;
 use crate::tables::{key_of, written_by};
@@ -150,7 +151,10 @@ impl Stepper {
             Notice::Answered { seen, reply, .. } => {
                 player.on_answer(seen.id, &reply, script);
                 player.active_at = now;
-                proxy.set_armed(false);
+                // The fault may wait for a call of the request's background work.
+                if script.order != Order::Retrying || !matches!(player.task, Task::Sending) {
+                    proxy.set_armed(false);
+                }
                 proxy.prolong_outages(now);
                 return true;
             }
@@ -158,7 +162,11 @@ impl Stepper {
                 player.struck = Some((entry, seen.id));
                 (self.record.strikes.count, self.record.strikes.first) = (1, Some(seen));
                 proxy.set_armed(false);
-                proxy.prolong_outages(now + LONGEST_OUTAGE);
+                let is_brief =
+                    experiment.as_ref().is_some_and(|it| matches!(it.fault, Injection::Reset | Injection::Delay));
+                if !is_brief && !player.open_requests().is_empty() {
+                    proxy.prolong_outages(now + LONGEST_OUTAGE);
+                }
                 return true;
             }
             notice => {

@@ -67,20 +67,12 @@ impl RowReader {
         let is_key = |column: &Vec<Option<String>>| column.get(3).is_some_and(|it| it.as_deref() == Some("PRI"));
         columns.sort_by_key(|column| !is_key(column));
         let keys = columns.iter().filter(|column| is_key(column)).count();
-        if keys == 0 {
-            return Some(self.ask_for_count(&path));
-        }
         let names = columns.iter().take(MOST_COLUMNS).map(|column| column.first()?.as_deref().map(Arc::from));
         let names: Vec<Arc<str>> = names.collect::<Option<_>>()?;
         let list = Vec::from_iter(names.iter().map(|name| self.quoted(name))).join(", ");
         let query = format!("SELECT {list} FROM {path} LIMIT {}", MOST_ROWS + 1);
         self.asked = Asked::Rows(path, names, keys);
         Some(query)
-    }
-
-    fn ask_for_count(&mut self, path: &str) -> String {
-        self.asked = Asked::Count;
-        format!("SELECT count(*) FROM {path}")
     }
 
     /// Takes a reply. Returns the next query, unless all tables have been read.
@@ -91,14 +83,21 @@ impl RowReader {
                 Some(query) => return Some(query),
                 None => None,
             },
-            (Asked::Rows(path, ..), Some(rows)) if rows.len() > MOST_ROWS => return Some(self.ask_for_count(&path)),
+            (Asked::Rows(path, ..), Some(rows)) if rows.len() > MOST_ROWS => {
+                self.asked = Asked::Count;
+                return Some(format!("SELECT count(*) FROM {path}"));
+            }
             (Asked::Rows(_, names, keys), Some(rows)) => {
                 let keyed = |row: &Vec<Option<String>>| {
                     let values = || row.iter().map(|value| value.clone().unwrap_or_else(|| NULL.to_owned()));
                     (Vec::from_iter(values().take(keys)).join(", "), names.iter().cloned().zip(values()).collect())
                 };
                 let secret_key = names.iter().take(keys).find(|name| is_secret_name(name)).cloned();
-                Some(Rows { count: rows.len(), by_key: Some(rows.iter().map(keyed).collect()), secret_key })
+                let (all, count) = (rows.iter().map(keyed), rows.len());
+                Some(match keys {
+                    0 => Rows { count, unkeyed: all.map(|(_, row)| row).collect(), ..Rows::default() },
+                    _ => Rows { count, by_key: Some(all.collect()), secret_key, ..Rows::default() },
+                })
             }
             (Asked::Count, Some(rows)) => {
                 let count = rows.concat().pop().flatten().and_then(|count| count.parse().ok());
@@ -131,7 +130,7 @@ mod tests {
             (reply(&[]), Some("SHOW COLUMNS FROM `a``b`")),
             (columns.clone(), Some("SELECT `id`, `order` FROM `a``b` LIMIT 2001")),
             (reply(&[&["7", "x"]]), Some("SHOW COLUMNS FROM `log`")),
-            (reply(&[&["text", "", "", ""]]), Some("SELECT count(*) FROM `log`")),
+            (reply(&[&["text", "", "", ""]]), Some("SELECT `text` FROM `log` LIMIT 2001")),
             (reply(&[&["3"]]), Some("SHOW COLUMNS FROM `big`")),
             (columns, Some("SELECT `id`, `order` FROM `big` LIMIT 2001")),
             (reply(&[["1", "x"].as_slice(); MOST_ROWS + 1]), Some("SELECT count(*) FROM `big`")),
@@ -141,7 +140,7 @@ mod tests {
             assert_eq!(reader.on_reply(reply, &mut state).as_deref(), next);
         }
         let counts = Vec::from_iter(state.tables.iter().map(|(name, it)| (&**name, it.count, it.by_key.is_some())));
-        assert_eq!(counts, [("a`b", 1, true), ("big", 5000, false), ("log", 3, false)]);
+        assert_eq!(counts, [("a`b", 1, true), ("big", 5000, false), ("log", 1, false)]);
         assert_eq!(state.tables["a`b"].by_key.as_ref().unwrap()["7"]["order"], "x");
     }
 

@@ -118,6 +118,14 @@ fn the_request_of_another_test_is_no_replacement() {
 }
 
 #[test]
+fn a_renamed_route_is_followed_if_its_calls_are_the_same() {
+    let renamed = edit(ORDER, "POST /orders", "POST /sales");
+    assert_eq!(outage(ORDER).aim_at(&renamed), "request 1, call 1: INSERT INTO orders (id)");
+    let changed = edit(&renamed, "pass a", "api>db UPDATE stock; pass a");
+    assert_eq!(outage(ORDER).aim_at(&changed), "the test no longer sends `POST /orders`");
+}
+
+#[test]
 fn a_missing_test_or_route_is_named() {
     let mut stored = outage(ORDER);
     assert_eq!(stored.aim_at("pass b"), "the test a no longer runs");

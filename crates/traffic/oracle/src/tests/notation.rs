@@ -134,15 +134,13 @@ fn text_of(request: &SeenCall, flags: &mut Flags<'_>) -> Request {
     Request { route, line, ..Request::default() }
 }
 
-/// The table of a statement, which is its last word.
-fn tables_of(call: &Call, write: Option<&Write>) -> Vec<TableUse> {
+/// The table of a statement, which is its last word, and the one that it also reads.
+fn tables_of(call: &Call, write: Option<&Write>, read: Option<&str>) -> Vec<TableUse> {
     let is_sql = matches!(call.protocol, Some(Protocol::Postgres | Protocol::Mysql));
-    let name = call.shape.rsplit_once(' ').map(|(_, name)| name).filter(|_| is_sql);
-    Vec::from_iter(name.map(|it| TableUse {
-        table: Table { schema: None, name: it.into() },
-        write: write.map(|it| it.kind),
-        is_nested: false,
-    }))
+    let own = call.shape.rsplit_once(' ').map(|(_, name)| (name, write.map(|it| it.kind))).filter(|_| is_sql);
+    let all = own.into_iter().chain(read.map(|name| (name, None)));
+    all.map(|(it, write)| TableUse { table: Table { schema: None, name: it.into() }, write, is_nested: false })
+        .collect()
 }
 
 impl Parser {
@@ -323,7 +321,7 @@ impl Parser {
         let answer = answer(status)?.ok_or("only calls that have ended are recorded")?;
         let request = flags.0.iter().any(|flag| flag.starts_with("value ")).into();
         let (call, write) = classify(shape, flags)?;
-        let tables = tables_of(&call, write.as_ref());
+        let tables = tables_of(&call, write.as_ref(), flags.take_value("reads"));
         let identifier = flags.take_value("creates").map(value).transpose()?;
         let created =
             identifier.map(|identifier| Created { request, identifier, is_stated: answer == Answer::Http(201) });

@@ -107,7 +107,7 @@ pub fn ending(report: &Report<'_>, format: TextFormat) -> String {
         report.limits.iter().for_each(|limit| add_limit(&mut out, "", limit));
         add_limits_of_each(&mut out, &report.scenarios);
     }
-    add_remarks(&mut out, &report.files, &[Kind::Unusable, Kind::Skipped]);
+    add_remarks(&mut out, &report.files, &[Kind::Unusable, Kind::Skipped, Kind::Warning]);
     if !report.repeats_scenario {
         add_verdict(&mut out, &report.verdict);
     }

@@ -6,10 +6,9 @@ use std::sync::{Arc, Mutex};
 
 use seedstorm_base::rng::content_hash;
 use seedstorm_oracle::attempts::Attempt;
-use seedstorm_oracle::history::{History, JointCoverage, Trace};
+use seedstorm_oracle::history::{Key, Seen};
 use seedstorm_oracle::results::CallResults;
 
-use super::enumeration::EnumerationOptions;
 use super::runs::{Finished, Runs};
 use super::walk::Recorded;
 use super::work::{Kind, Plan, Planned};
@@ -59,20 +58,15 @@ impl<'a> Catalog<'a> {
     }
 
     /// Adds attempts of the latest recording, and returns them as a plan.
-    pub(super) fn plan(
-        &mut self,
-        attempts: Vec<Attempt>,
-        results: CallResults,
-        options: &EnumerationOptions<'_>,
-    ) -> Plan {
+    pub(super) fn plan(&mut self, attempts: Vec<Attempt>, results: CallResults, (shard, shards): (u64, u64)) -> Plan {
         let place = self.recordings.len() - 1;
         let Recorded { reference, is_whole, .. } = &self.recordings[place].recorded;
-        let urgencies = options.history.urgencies(reference, attempts.iter());
-        let mut plan = Plan { is_whole: *is_whole, attempts: Vec::new(), results, renamed: reference.renamed_routes() };
-        for (attempt, urgency) in attempts.into_iter().zip(urgencies) {
-            let (id, (shard, shards)) = (content_hash(&(attempt.id(), place)), options.shard);
+        let (renamed, seen) = (reference.renamed_routes(), Some(Seen::of(reference)));
+        let mut plan = Plan { is_whole: *is_whole, attempts: Vec::new(), results, renamed, seen };
+        for attempt in attempts {
+            let (id, key) = (content_hash(&(attempt.id(), place)), Key::of(reference, &attempt));
             let (kind, is_own) = (kind_of(&attempt), attempt.shard(shards) == shard);
-            plan.attempts.push(Planned { id, step: attempt.step, place: attempt.place, kind, urgency, is_own });
+            plan.attempts.push(Planned { id, step: attempt.step, place: attempt.place, kind, key, is_own });
             self.attempts.insert(id, (Arc::new(attempt), place));
         }
         plan
@@ -82,20 +76,5 @@ impl<'a> Catalog<'a> {
     pub(super) fn get(&self, id: u64) -> (Arc<Attempt>, Arc<Recording<'a>>) {
         let (attempt, place) = &self.attempts[&id];
         (Arc::clone(attempt), Arc::clone(&self.recordings[*place]))
-    }
-
-    /// Adds this command to a history. Returns what all commands have covered, unless it is the first.
-    pub(super) fn add_to(
-        &self,
-        history: &mut History,
-        traces: &[(u64, Trace)],
-        is_whole: bool,
-    ) -> Option<JointCoverage> {
-        let of_latest = |&(id, trace): &(u64, Trace)| {
-            let (attempt, place) = &self.attempts[&id];
-            (place + 1 == self.recordings.len()).then_some((&**attempt, trace))
-        };
-        let attempts: Vec<_> = traces.iter().filter_map(of_latest).collect();
-        history.add(&self.recordings.last()?.recorded.reference, is_whole, &attempts)
     }
 }

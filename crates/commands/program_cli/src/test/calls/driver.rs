@@ -1,17 +1,18 @@
 //! Runs the planner with real threads and the real clock. Each worker asks it for work, does that, and reports back.
 
-use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Instant;
 
-use seedstorm_oracle::reference::Reference;
+use seedstorm_oracle::experiment::Stepping;
+use seedstorm_oracle::history::Seen;
 use seedstorm_oracle::results::{CallResults, Gap};
 
 use super::catalog::Catalog;
 use super::enumeration::{Enumerated, EnumerationOptions};
 use super::investigation::{Investigation, Memos};
+use super::ledger::Ledger;
 use super::planner::Planner;
 use super::runs::{Halt, Runs, locked};
 use super::trunk::Trunk;
@@ -22,10 +23,6 @@ use super::work::{Plan, SeedEnd, Work, WorkResult, Worker};
 struct State<'a> {
     planner: Planner,
     catalog: Catalog<'a>,
-    /// Whether a test has run that was to be left out.
-    runs_all_tests: bool,
-    /// The recording, if the search has ended before it.
-    unfinished: Option<Reference>,
 }
 
 struct Driver<'a> {
@@ -47,8 +44,8 @@ impl Drop for StopsOnPanic<'_> {
 }
 
 pub(super) fn run<'a>(runs: Runs<'a>, options: &'a EnumerationOptions<'a>) -> Enumerated {
-    let planner = Planner::new(options.jobs);
-    let state = Mutex::new(State { planner, catalog: Catalog::default(), runs_all_tests: false, unfinished: None });
+    let planner = Planner::new(options.jobs, Ledger::new(options.history.clone(), options.has_limit));
+    let state = Mutex::new(State { planner, catalog: Catalog::default() });
     let driver =
         Driver { runs, options, started: Instant::now(), state, has_changed: Condvar::new(), memos: Memos::default() };
     thread::scope(|scope| {
@@ -58,42 +55,10 @@ pub(super) fn run<'a>(runs: Runs<'a>, options: &'a EnumerationOptions<'a>) -> En
         }
         driver.work(0);
     });
-    let state @ State { planner, catalog, .. } = &*locked(&driver.state);
-    let (ledger, mut history) = (planner.ledger(), options.history.clone());
-    let (mut results, progress) = (ledger.results(), ledger.progress());
-    if state.is_selecting(&driver.runs) {
-        (results.has_reference, results.left_out_tests) = (false, driver.runs.stepping.left_out.len() as u64);
-    }
-    let is_whole = results.has_reference && !results.gaps.iter().any(|gap| matches!(gap, Gap::FailedRun(_)));
-    history.is_unfinished = !results.has_reference || progress.left + progress.pairs_left > 0;
-    let joint_coverage = catalog.add_to(&mut history, &ledger.traces(), is_whole);
-    state.unfinished.iter().for_each(|reference| history.add_tests(reference));
+    let planner = &locked(&driver.state).planner;
     Enumerated {
-        joint_coverage,
-        results,
-        failed_tests: ledger.failed_tests().clone(),
-        progress,
         time_of_attempts: planner.time_of_attempts() / options.jobs.get() as u32,
-        history,
-    }
-}
-
-fn has_any_test(reference: &Reference, names: &[String]) -> bool {
-    let names: BTreeSet<&str> = names.iter().map(String::as_str).collect();
-    reference.test_names().any(|name| names.contains(&**name))
-}
-
-impl State<'_> {
-    /// Whether the walk leaves tests out. A runner that cannot do that runs them all.
-    fn is_selecting(&self, runs: &Runs<'_>) -> bool {
-        !runs.stepping.left_out.is_empty() && !self.runs_all_tests
-    }
-
-    /// A walk of some tests makes way for that of all when one of its tests fails, and has no last pass.
-    fn is_over(&self, runs: &Runs<'_>) -> bool {
-        let planner = &self.planner;
-        let makes_way = || !planner.ledger().failed_tests().is_empty() || planner.has_only_last_pass();
-        planner.is_done() || self.is_selecting(runs) && makes_way()
+        ..planner.ledger().summary()
     }
 }
 
@@ -102,8 +67,16 @@ impl<'a> Driver<'a> {
         let _guard = StopsOnPanic(self.options);
         let (mut trunk, mut walker) = (Trunk::new(self.runs.clone()), Walker::default());
         let observer = self.options.observer;
-        while let Some((work, state)) = self.next(worker) {
+        while let Some((work, mut state)) = self.next(worker) {
             let (result, mut state) = match work {
+                Work::BeginWalk(left_out) => {
+                    state.catalog = Catalog::default();
+                    self.memos.clear();
+                    drop(state);
+                    let runs = self.runs.with(Stepping { left_out, ..self.runs.stepping.clone() });
+                    (trunk, walker) = (Trunk::new(runs), Walker::default());
+                    self.walk(&mut trunk, &mut walker)
+                }
                 Work::Walk => {
                     drop(state);
                     self.walk(&mut trunk, &mut walker)
@@ -130,16 +103,14 @@ impl<'a> Driver<'a> {
             self.has_changed.notify_all();
         }
         if let Some(reference) = walker.into_unfinished() {
-            let (state, left_out) = (&mut *locked(&self.state), &self.runs.stepping.left_out);
-            state.runs_all_tests |= has_any_test(&reference, left_out);
-            state.unfinished = Some(reference);
+            locked(&self.state).planner.ledger_mut().add_tests(Seen::of(&reference).tests);
         }
     }
 
     /// Waits for the next work. The state stays locked, so that the catalog has what the planner has just assumed.
     fn next(&self, worker: Worker) -> Option<(Work, MutexGuard<'_, State<'a>>)> {
         let mut state = locked(&self.state);
-        while !self.options.stop.load(Ordering::Relaxed) && !state.is_over(&self.runs) {
+        while !self.options.stop.load(Ordering::Relaxed) && !state.planner.is_done() {
             if let Some(work) = state.planner.next(worker, self.started.elapsed()) {
                 return Some((work, state));
             }
@@ -159,10 +130,9 @@ impl<'a> Driver<'a> {
             Ok(None) => None,
             Ok(Some(Reached { recordings, attempts, results })) => {
                 for (runs, recorded) in recordings {
-                    state.runs_all_tests |= has_any_test(&recorded.reference, &self.runs.stepping.left_out);
                     state.catalog.add_recording(&runs, recorded);
                 }
-                Some(state.catalog.plan(attempts, results, self.options))
+                Some(state.catalog.plan(attempts, results, self.options.shard))
             }
             Err(Halt::Stopped) => return (WorkResult::Stopped, state),
             Err(Halt::Failed(why)) => {

@@ -13,10 +13,10 @@ use seedstorm_base::time::Span;
 use seedstorm_kernel::scenario::Reproducer;
 use seedstorm_kernel::sim::{Failure, FailureKind};
 use seedstorm_model::fault::FaultEntry;
-use seedstorm_oracle::attempts::Attempt;
+use seedstorm_oracle::attempts::{Attempt, Look};
 use seedstorm_oracle::comparison::Comparison;
 use seedstorm_oracle::experiment::{Course, Experiment, FULL_FREEZE, Procedure, SHORT_FREEZE};
-use seedstorm_oracle::results::{AttemptEnd, CallFinding, Gap, Injection, Rule, Unjudged};
+use seedstorm_oracle::results::{AttemptEnd, CallFinding, Gap, Injection, Rule};
 use seedstorm_oracle::rules::{Objection, is_suspect, is_worth_retrying, judge};
 
 use super::catalog::Recording;
@@ -46,17 +46,15 @@ pub(super) struct Investigation<'a, 'r> {
     work: Assignment,
     memo: Memo,
     checked: Checked,
-    /// The check that must follow this one.
-    next: Option<Check>,
-    objection: Option<Dismissal>,
+    /// What it has concluded so far.
+    conclusion: Conclusion,
     /// Its experiment without shortcuts, and the one with shortcuts if this check begins with that.
     first: Experiment,
     brief: Option<Experiment>,
     fault: FaultEntry,
     /// The violations that only lack their run without shortcuts.
     pending: Vec<(Experiment, Objection)>,
-    /// For a pair: why its effect is not compared, and whether its last run has shown a lost update.
-    blind_spot: Option<Unjudged>,
+    /// For a pair: whether its last run has shown a lost update.
     has_lost_update: bool,
     /// Whether a GET shows the damage of that run.
     is_visible: bool,
@@ -95,6 +93,7 @@ impl<'a, 'r> Investigation<'a, 'r> {
         let reference = &recording.recorded.reference;
         let first = attempt.experiment(reference);
         let brief = attempt.brief(&first).filter(|_| !matches!(work.check, Check::Thorough { .. }));
+        let next = brief.is_some().then_some(Check::Thorough { is_repetition: true });
         let investigation = Investigation {
             attempt,
             recording,
@@ -103,13 +102,11 @@ impl<'a, 'r> Investigation<'a, 'r> {
             memo: memos.take(work.id),
             work,
             checked: Checked::default(),
-            next: brief.is_some().then_some(Check::Thorough { is_repetition: true }),
-            objection: None,
+            conclusion: Conclusion { next, ..Conclusion::default() },
             first,
             brief,
             fault: attempt.entry(reference),
             pending: Vec::new(),
-            blind_spot: None,
             has_lost_update: false,
             is_visible: false,
         };
@@ -125,22 +122,12 @@ impl<'a, 'r> Investigation<'a, 'r> {
             Err(Halt::Stopped) => return self.checked,
             Err(Halt::Failed(why)) => {
                 self.checked.gaps.push(Gap::FailedRun(why));
-                self.next = self.next.filter(|&next| next == Check::Confirm);
+                self.conclusion.next = self.conclusion.next.filter(|&next| next == Check::Confirm);
                 (self.memo.end.unwrap_or(AttemptEnd::Inconclusive), 0)
             }
         };
-        memos.keep(self.work.id, self.memo, self.next);
-        Checked {
-            conclusion: Some(Conclusion {
-                end,
-                excused,
-                next: self.next,
-                objection: self.objection,
-                is_aborted,
-                blind_spot: self.blind_spot,
-            }),
-            ..self.checked
-        }
+        memos.keep(self.work.id, self.memo, self.conclusion.next);
+        Checked { conclusion: Some(Conclusion { end, excused, is_aborted, ..self.conclusion }), ..self.checked }
     }
 
     /// Returns the result so far, and how many tests have failed with an excuse.
@@ -149,24 +136,32 @@ impl<'a, 'r> Investigation<'a, 'r> {
             return self.race().map(|end| (end, 0));
         }
         if self.first.procedure == Procedure::SendTwice {
-            let control = self.control(self.first.clone(), Course::default())?;
-            let in_sequence = control.comparison().and_then(Comparison::pair);
-            let why = || Halt::Failed(format!("{} is too slow or too large to be sent twice", self.first.route));
-            self.first.usual.in_sequence = Some(in_sequence.ok_or_else(why)?);
+            self.prepare_duplicate()?;
         }
         let screen = self.branch(self.brief.as_ref().unwrap_or(&self.first).clone())?;
         let Some(comparison) = screen.comparison() else {
             return Err(Halt::Failed(format!("a fault in {} has not met its call", self.first.route)));
         };
         if self.work.check != Check::Recover {
-            self.memo.end = self.follow_objections(&screen)?;
+            let mut suspected = objections(&screen);
+            let is_partial = |it: &Objection| it.finding.rule == Rule::PartialWrite;
+            self.memo.end = None;
+            if comparison.claims_success()
+                && suspected.iter().any(is_partial)
+                && let Some(end) = self.retry(Look::Answers)?
+            {
+                suspected.retain(|it| !is_partial(it));
+                self.memo.end = end;
+            }
+            self.memo.end = self.follow(&screen, &suspected)?.max(self.memo.end);
             let has_retried = self.work.check == Check::Thorough { is_repetition: true };
             if is_worth_retrying(comparison) && !has_retried {
-                self.memo.end = self.retry()?.max(self.memo.end);
+                self.memo.end = self.retry(Look::NeededRows)?.flatten().max(self.memo.end);
             }
         }
         if is_suspect(comparison) {
-            let is_searching = self.work.check == Check::Screen && self.next.is_none_or(|it| it > Check::Recover);
+            let is_searching =
+                self.work.check == Check::Screen && self.conclusion.next.is_none_or(|it| it > Check::Recover);
             self.memo.is_urgent |= is_searching && self.is_urgent(comparison);
             if self.memo.is_urgent || self.work.check >= Check::Recover {
                 self.memo.end = self.check_recovery(comparison)?.max(self.memo.end);
@@ -182,9 +177,9 @@ impl<'a, 'r> Investigation<'a, 'r> {
     }
 
     /// Returns the worst result of what the rules object to in the screening run.
-    fn follow_objections(&mut self, screen: &Finished) -> Result<Option<AttemptEnd>, Halt> {
+    fn follow(&mut self, screen: &Finished, objections: &[Objection]) -> Result<Option<AttemptEnd>, Halt> {
         let mut end = None;
-        for suspected in &objections(screen) {
+        for suspected in objections {
             let CallFinding { rule, variant, .. } = &suspected.finding;
             let is_usual =
                 *rule == Rule::ProgramFailure && self.recording.recorded.failed_assertion.as_ref() == Some(variant);
@@ -212,7 +207,7 @@ impl<'a, 'r> Investigation<'a, 'r> {
     }
 
     fn postpone(&mut self, check: Check) {
-        self.next = Some(self.next.map_or(check, |known| known.min(check)));
+        self.conclusion.next = Some(self.conclusion.next.map_or(check, |known| known.min(check)));
     }
 
     /// Whether the search leaves a suspicion to the attempt that has had it first.
@@ -270,7 +265,7 @@ impl<'a, 'r> Investigation<'a, 'r> {
     }
 
     fn unconfirmed(&mut self, why: Dismissal) -> Option<AttemptEnd> {
-        self.objection = Some(why);
+        self.conclusion.objection = Some(why);
         self.checked.gaps.push(Gap::FailingControl(self.first.route.to_string()));
         Some(AttemptEnd::Inconclusive)
     }

@@ -2,13 +2,19 @@
 //!
 //! It only grows. An attempt has one entry, which never moves to another test. A finding is never removed: it is
 //! closed, either because a later check of its own attempt has replaced it, or with the reason for its dismissal.
+//! The entries of reduced walks precede those of the current walk, and get no further checks.
 
 mod results;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
+use seedstorm_oracle::history::{History, Seen, SeenTest, Urgency};
 use seedstorm_oracle::results::{CallFinding, CallResults, Gap, Injection, PointResult, WriteRoute};
+use seedstorm_suite::selection::{contains, group_of};
 
+use super::enumeration::Enumerated;
+use super::selecting::left_out;
 use super::work::{Certainty, Check, Checked, Conclusion, Dismissal, Event, Observation, Plan, Planned, Walked};
 
 /// The ranks of attempts that only a part of the suite has planned begin here, and those of findings that only a part
@@ -19,10 +25,13 @@ const LATE_RANKS: u32 = 1 << 30;
 pub(super) struct Entry {
     /// What the latest plan that has it says.
     pub(super) planned: Planned,
+    pub(super) urgency: Urgency,
     fault: Injection,
-    /// If a part of the suite has planned it: its point there, without attempts.
-    early_point: Option<PointResult>,
-    /// Its position in the plan of the whole suite, if that has it.
+    /// Its point in the first plan that has it, without attempts.
+    point: PointResult,
+    /// Whether a part of the suite has planned it.
+    pub(super) is_early: bool,
+    /// Its position in the last plan of the current walk, if that has it.
     pub(super) position: Option<u32>,
     pub(super) checks: Vec<Done>,
     /// The places of its findings in the ledger.
@@ -57,20 +66,33 @@ pub(super) struct Ledger {
     pub(super) entries: Vec<Entry>,
     places: BTreeMap<u64, usize>,
     records: Vec<Record>,
-    /// How far the recording has got. Its plan is that of the whole suite, once there is one.
+    /// How far the current walk has got. Its plan is the last one, once there is that.
     walked: Walked,
-    /// The write routes of the latest plan.
+    /// The tests that it leaves out.
+    pub(super) left_out: Vec<String>,
+    /// Its first entry.
+    first: usize,
+    /// The write routes and the tests of its latest plan.
     write_routes: Vec<WriteRoute>,
+    seen: Seen,
+    /// What earlier commands and walks have done.
+    history: History,
+    reduced: Reduced,
+}
+
+/// What the reduced walks have covered.
+#[derive(Clone, Copy, Default)]
+struct Reduced {
+    tests: u64,
+    left_out_tests: u64,
+    changed_routes: u64,
+    /// Whether the complete search has taken their place.
+    is_closed: bool,
 }
 
 impl Entry {
     pub(super) fn is_pair(&self) -> bool {
         self.planned.kind.is_pair()
-    }
-
-    /// Whether a part of the suite has planned it.
-    pub(super) fn is_early(&self) -> bool {
-        self.early_point.is_some()
     }
 }
 
@@ -85,8 +107,46 @@ impl Record {
 }
 
 impl Ledger {
+    /// Only a command with a time limit leaves tests out.
+    pub(super) fn new(history: History, has_limit: bool) -> Self {
+        let left_out = if has_limit && history.is_unfinished { left_out(&history) } else { Vec::new() };
+        Self { left_out, history: history.of_next_command(), ..Self::default() }
+    }
+
+    /// Whether the current walk has reached its end.
     pub(super) fn knows_all(&self) -> bool {
         self.walked.plan.is_some()
+    }
+
+    pub(super) fn is_reduced(&self) -> bool {
+        !self.left_out.is_empty()
+    }
+
+    /// The indices of its entries.
+    pub(super) fn of_walk(&self) -> Range<usize> {
+        self.first..self.entries.len()
+    }
+
+    /// Prepares the next walk. A test that has failed may only lack the others of its file, so that one keeps these.
+    pub(super) fn end_reduced_walk(&mut self) {
+        let Enumerated { results, mut history, joint_coverage, .. } = self.summary();
+        let keeps_more =
+            history.keep_groups(self.failed_tests().iter().map(|test| group_of(test).to_owned()), contains);
+        self.left_out = if keeps_more { left_out(&history) } else { Vec::new() };
+        let changed_routes = joint_coverage.unwrap_or_default().changed_routes;
+        let CallResults { tests, left_out_tests, .. } = results;
+        self.reduced = Reduced { tests, left_out_tests, changed_routes, is_closed: false };
+        self.entries.iter_mut().for_each(|entry| entry.position = None);
+        (self.history, self.first) = (history, self.entries.len());
+        (self.places, self.walked, self.write_routes, self.seen) = Default::default();
+    }
+
+    /// Sets the tests that have passed in this walk. A runner that cannot leave tests out runs them all.
+    pub(super) fn add_tests(&mut self, tests: Vec<SeenTest>) {
+        if tests.iter().any(|test| self.left_out.binary_search(&test.name).is_ok()) {
+            self.left_out.clear();
+        }
+        self.seen.tests = tests;
     }
 
     pub(super) fn steps(&self) -> usize {
@@ -101,7 +161,11 @@ impl Ledger {
     pub(super) fn add_walk(&mut self, Walked { steps, tests, failed_tests, plan }: Walked) {
         (self.walked.steps, self.walked.tests) = (steps, tests);
         self.walked.failed_tests.extend(failed_tests);
-        if let Some(plan) = plan {
+        if let Some(mut plan) = plan {
+            if let Some(Seen { routes, tests }) = plan.seen.take() {
+                self.seen.routes = routes;
+                self.add_tests(tests);
+            }
             self.add_plan(&plan);
             self.write_routes.clone_from(&plan.results.write_routes);
             self.walked.plan = plan.is_whole.then_some(plan);
@@ -109,13 +173,16 @@ impl Ledger {
     }
 
     fn add_plan(&mut self, plan: &Plan) {
-        for (position, planned) in (0..).zip(&plan.attempts) {
+        let urgencies = self.history.urgencies(&self.seen, plan.attempts.iter().map(|planned| planned.key));
+        for ((position, planned), urgency) in (0..).zip(&plan.attempts).zip(urgencies) {
             let point = &plan.results.points[planned.place.0];
             let place = *self.places.entry(planned.id).or_insert_with(|| {
                 self.entries.push(Entry {
                     planned: planned.clone(),
+                    urgency,
                     fault: point.attempts[planned.place.1].fault,
-                    early_point: (!plan.is_whole).then(|| PointResult { attempts: Vec::new(), ..point.clone() }),
+                    point: PointResult { attempts: Vec::new(), ..point.clone() },
+                    is_early: !plan.is_whole,
                     position: None,
                     checks: Vec::new(),
                     records: Vec::new(),
@@ -126,7 +193,7 @@ impl Ledger {
                 // It stays in its shard, which may have made it already.
                 let entry = &mut self.entries[place];
                 entry.planned = Planned { is_own: entry.planned.is_own, ..planned.clone() };
-                entry.position = Some(position);
+                (entry.position, entry.urgency) = (Some(position), urgency);
             }
         }
     }
@@ -162,12 +229,15 @@ impl Ledger {
         if new().any(|record| record.is(Certainty::Established)) {
             return Vec::new();
         }
-        new().filter(|record| record.is(Certainty::Suspected)).map(|record| record.entry).collect()
+        new()
+            .filter(|record| record.is(Certainty::Suspected) && record.entry >= self.first)
+            .map(|record| record.entry)
+            .collect()
     }
 
     /// The findings that a check need not show again. Once the whole suite is known, the earlier ones are in doubt.
     pub(super) fn known(&self) -> CallResults {
-        findings_of(self.open().filter(|record| record.knew_all == self.knows_all()))
+        findings_of(self.open().filter(|record| record.entry >= self.first && record.knew_all == self.knows_all()))
     }
 
     /// Adds what a check has shown, and closes the findings that it has decided.
@@ -189,31 +259,38 @@ impl Ledger {
             // A check during which the recording has ended may rely on a finding that is dismissed by now.
             let is_decisive = !conclusion.is_aborted && knew_all == self.knows_all();
             if is_decisive && conclusion.next != Some(Check::Confirm) {
-                events.extend(self.close(entry, knew_all, conclusion.objection));
+                events.extend(self.close_own(entry, knew_all, conclusion.objection));
             }
         }
         events
     }
 
     /// Closes the suspicions of an attempt that needs no confirmation any more, and what it has shown with a part of
-    /// the suite if it has now been checked with all of it. Nothing else ever closes a finding.
-    fn close(&mut self, entry: usize, knew_all: bool, objection: Option<Dismissal>) -> Vec<Event> {
-        let is_decided = |record: &Record| record.is(Certainty::Suspected) || knew_all && !record.knew_all;
+    /// the suite if it has now been checked with all of it.
+    fn close_own(&mut self, entry: usize, knew_all: bool, objection: Option<Dismissal>) -> Vec<Event> {
+        self.close(&|record| match record.entry == entry {
+            true if knew_all && !record.knew_all => objection.or(Some(Dismissal::LaterTests)),
+            true if record.is(Certainty::Suspected) => objection.or(Some(Dismissal::Confirmation)),
+            _ => None,
+        })
+    }
+
+    /// Closes the findings of reduced walks, if the search with all tests has made all its checks.
+    pub(super) fn close_reduced_walks(&mut self) -> Vec<Event> {
+        let (first, is_decided) = (self.first, self.is_whole() && self.of_walk().all(|it| self.is_finished(it)));
+        self.reduced.is_closed = is_decided;
+        self.close(&|record| (is_decided && record.entry < first).then_some(Dismissal::LaterTests))
+    }
+
+    /// Closes the findings for which there is a reason. Nothing else ever closes one.
+    fn close(&mut self, reason: &dyn Fn(&Record) -> Option<Dismissal>) -> Vec<Event> {
         let mut events = Vec::new();
-        for place in self.entries[entry].records.clone() {
+        for place in 0..self.records.len() {
             let record = &self.records[place];
-            if record.closed.is_some() || !is_decided(record) {
-                continue;
-            }
-            let finding = record.observation.finding.clone();
-            let stays = |other: &&Record| other.entry != entry || !is_decided(other);
-            let is_replaced = self
-                .open()
-                .filter(stays)
-                .any(|other| other.observation.certainty == Certainty::Established && is_like(other, entry, &finding));
-            let is_outdated = knew_all && !record.knew_all;
-            let why = objection.unwrap_or(if is_outdated { Dismissal::LaterTests } else { Dismissal::Confirmation });
-            let is_accepted = record.observation.is_accepted;
+            let Some(why) = reason(record).filter(|_| record.closed.is_none()) else { continue };
+            let (entry, Observation { finding, is_accepted, .. }) = (record.entry, record.observation.clone());
+            let stays = |it: &&Record| reason(it).is_none() && it.observation.certainty == Certainty::Established;
+            let is_replaced = self.open().filter(stays).any(|other| is_like(other, entry, &finding));
             self.records[place].closed = Some(if is_replaced { Closed::Replaced } else { Closed::Dismissed(why) });
             if !is_accepted && !self.open().any(|other| is_like(other, entry, &finding)) {
                 events.push(Event::Dismissed(finding, why));

@@ -25,6 +25,10 @@
 //! only bookkeeping, so each attempt that was made during the recording is made again afterwards: as a confirmation if
 //! it has shown a violation, under 3 if it has shown a warning, which is cheap, and otherwise under 6. A complete
 //! search thus has the same findings for any number of workers and shards.
+//!
+//! After a command that has run out of time, the first walk is *reduced*: it leaves out the tests that add nothing. It
+//! has the same order, but makes way for the next walk when only its last pass is left, or when one of its tests fails.
+//! Its findings stay until the search with all tests is complete.
 
 #[cfg(test)]
 mod fake;
@@ -109,14 +113,15 @@ pub(super) struct Planner {
     spent: BTreeMap<Lane, Spent>,
     /// How the last seed has ended.
     seed: Option<SeedEnd>,
+    has_begun_walk: bool,
     has_begun_last_pass: bool,
 }
 
 /// The check with which an attempt begins, and its place if it has not been made yet.
 fn first_check(entry: &Entry, index: usize, knows_all: bool) -> (Lane, Order, Check) {
-    let (kind, urgency) = (entry.planned.kind, entry.planned.urgency);
+    let (kind, urgency) = (entry.planned.kind, entry.urgency);
     // An early attempt may have been screened already, and what is found must not depend on that.
-    let is_thorough = kind == Kind::Optional && !entry.is_early();
+    let is_thorough = kind == Kind::Optional && !entry.is_early;
     let check = if is_thorough { Check::Thorough { is_repetition: false } } else { Check::Screen };
     let is_superseded = knows_all && entry.position.is_none();
     let lane = match (kind, urgency) {
@@ -160,20 +165,24 @@ fn next_check(ledger: &Ledger, index: usize) -> Option<(Lane, Order, Check)> {
         _ if !knows_all => None,
         check @ (Check::Screen | Check::Recover) => postponed(Lane::Attempts, check),
         Check::Thorough { .. } if entry.position.is_none() => None,
-        check if entry.planned.urgency == Urgency::FailedWhenRepeated => postponed(Lane::Leading, check),
+        check if entry.urgency == Urgency::FailedWhenRepeated => postponed(Lane::Leading, check),
         check => postponed(Lane::Last, check),
     }
 }
 
 impl Planner {
-    pub(super) fn new(workers: NonZeroUsize) -> Self {
-        let (ledger, queues, running, spent) = Default::default();
+    pub(super) fn new(workers: NonZeroUsize, ledger: Ledger) -> Self {
+        let (queues, running, spent) = Default::default();
         let walker = usize::from(workers.get() > 1);
-        Self { walker, ledger, queues, running, spent, seed: None, has_begun_last_pass: false }
+        Self { walker, ledger, queues, running, spent, seed: None, has_begun_walk: false, has_begun_last_pass: false }
     }
 
     pub(super) fn ledger(&self) -> &Ledger {
         &self.ledger
+    }
+
+    pub(super) fn ledger_mut(&mut self) -> &mut Ledger {
+        &mut self.ledger
     }
 
     /// The time that all workers have spent on first and further attempts.
@@ -181,17 +190,26 @@ impl Planner {
         [Lane::Leading, Lane::Attempts].iter().filter_map(|lane| self.spent.get(lane)).map(|spent| spent.all).sum()
     }
 
-    /// Whether only the last pass is left.
-    pub(super) fn has_only_last_pass(&self) -> bool {
+    /// Whether a reduced walk has had its turn.
+    fn makes_way(&self) -> bool {
         let is_busy = self.running.values().any(|it| !matches!(it.lane, Some(Lane::Seeds | Lane::Last)));
-        self.ledger.knows_all() && !is_busy && self.queues.iter().all(|(lane, it)| *lane == Lane::Last || it.is_empty())
+        let is_idle = !is_busy && self.queues.iter().all(|(lane, it)| *lane == Lane::Last || it.is_empty());
+        self.ledger.is_reduced() && (self.ledger.knows_all() && is_idle || !self.ledger.failed_tests().is_empty())
+    }
+
+    /// Whether any worker records or makes a check.
+    fn is_busy(&self) -> bool {
+        self.running.values().any(|running| running.lane != Some(Lane::Seeds))
+    }
+
+    fn is_complete(&self) -> bool {
+        let has_work = self.is_busy() || self.queues.values().any(|queue| !queue.is_empty());
+        self.ledger.knows_all() && !self.ledger.is_reduced() && !has_work
     }
 
     /// Whether no worker will get any further work.
     pub(super) fn is_done(&self) -> bool {
-        let is_busy = self.running.values().any(|running| running.lane != Some(Lane::Seeds));
-        let is_complete = self.ledger.knows_all() && !is_busy && self.queues.values().all(BTreeMap::is_empty);
-        self.seed == Some(SeedEnd::EndsSearch) || is_complete && !self.needs_seed_at_once()
+        self.seed == Some(SeedEnd::EndsSearch) || self.is_complete() && !self.needs_seed_at_once()
     }
 
     fn needs_seed_at_once(&self) -> bool {
@@ -203,8 +221,19 @@ impl Planner {
         if self.is_done() {
             return None;
         }
+        if self.makes_way() {
+            if self.is_busy() {
+                return None;
+            }
+            self.ledger.end_reduced_walk();
+            (self.queues, self.has_begun_walk) = Default::default();
+        }
         let choice = self.choose(worker)?;
         let (work, attempt) = match choice {
+            Choice::Walk if !self.has_begun_walk => {
+                self.has_begun_walk = true;
+                (Work::BeginWalk(self.ledger.left_out.clone()), None)
+            }
             Choice::Walk => (Work::Walk, None),
             Choice::Seed => (Work::Seed, None),
             Choice::Check(lane, order, entry) => {
@@ -301,6 +330,9 @@ impl Planner {
             }
             (WorkResult::Checked(_) | WorkResult::Stopped, _) => {}
         }
+        if self.is_complete() {
+            events.extend(self.ledger.close_reduced_walks());
+        }
         events
     }
 
@@ -308,7 +340,7 @@ impl Planner {
     fn plan_whole_suite(&mut self) -> Option<Event> {
         self.queues.clear();
         let running: Vec<usize> = self.running.values().filter_map(|it| Some(it.attempt?.0)).collect();
-        for entry in (0..self.ledger.entries.len()).filter(|entry| !running.contains(entry)) {
+        for entry in self.ledger.of_walk().filter(|entry| !running.contains(entry)) {
             self.enqueue(entry);
         }
         let results = self.ledger.results();
@@ -317,7 +349,7 @@ impl Planner {
     }
 
     fn announce_last_pass(&mut self) -> Option<Event> {
-        if self.has_begun_last_pass || !self.ledger.knows_all() {
+        if self.has_begun_last_pass || !self.ledger.knows_all() || self.ledger.is_reduced() {
             return None;
         }
         let progress = self.ledger.progress();

@@ -22,8 +22,8 @@ use super::walk::record;
 
 /// The result of [`reaim`].
 pub(crate) enum Reaimed {
-    /// The run that breaks the same call now.
-    Aimed(Box<(Scenario, FaultPlan)>),
+    /// The run that breaks the same call now, and a note for each route that has been renamed.
+    Aimed(Box<(Scenario, FaultPlan)>, Vec<String>),
     /// There is no such run.
     Gone(Gone),
     /// `stop` was set.
@@ -68,7 +68,13 @@ pub(super) fn renew(
         (*experiment, *fault) = aim(&reference, experiment, fault).map_err(Reaimed::Gone)?;
     }
     if let Some(script) = experiment.script() {
-        *experiment = experiment.with_script(with_new_controls(trunk, (experiment, entry), script)?);
+        let renewed = with_new_controls(trunk, (experiment, entry), script);
+        if let Err(Halt::Failed(_)) = renewed
+            && let Some(gone) = experiment.routes().iter().find(|route| !reference.has_route(route))
+        {
+            return Err(Reaimed::Gone(Gone::Route(gone.to_string())));
+        }
+        *experiment = experiment.with_script(renewed?);
     }
     if experiment.procedure == Procedure::SendTwice {
         let control = Experiment { control: Some(Course::default()), rule: None, ..experiment.clone() };
@@ -89,21 +95,24 @@ pub(crate) fn reaim(
     plan: &FaultPlan,
     stop: &AtomicBool,
 ) -> Result<Reaimed, ScenarioError> {
-    let (mut scenario, mut plan) = (scenario.clone(), plan.clone());
+    let (mut scenario, mut plan, mut notes) = (scenario.clone(), plan.clone(), Vec::new());
     if stored::is_stepped(&scenario)
         && let Some(mut stepping) = stored::read(&scenario.params)?.stepping
         && let Some(mut experiment) = stepping.experiment.take()
         && let Some(index) = plan.timeline.iter().position(|entry| entry.kind.request().is_some())
     {
         let mut trunk = Trunk::new(Runs::new(runner, &scenario, &plan, Stepping::clone(&stepping), stop)?);
-        let entry = &mut plan.timeline[index];
+        let (entry, routes) = (&mut plan.timeline[index], experiment.routes());
         match renew(&mut trunk, &mut experiment, entry) {
             Ok(reference) => experiment.withhold_credentials(reference.record()),
             Err(end) => return Ok(end),
+        }
+        for (old, new) in routes.iter().zip(experiment.routes()).filter(|(old, new)| *old != new) {
+            notes.push(format!("no test sends `{old}` any more, so it has used `{new}`, which makes the same calls"));
         }
         scenario.faults.timeline.iter_mut().filter(|it| it.id == entry.id).for_each(|it| it.kind = entry.kind.clone());
         stepping.experiment = Some(experiment);
         stored::edit(&mut scenario.params, |settings| settings.stepping = Some(stepping))?;
     }
-    Ok(Reaimed::Aimed(Box::new((scenario, plan))))
+    Ok(Reaimed::Aimed(Box::new((scenario, plan)), notes))
 }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use seedstorm_oracle::history::Urgency;
+use seedstorm_oracle::history::{Key, Seen};
 use seedstorm_oracle::results::{AttemptEnd, CallFinding, CallResults, Gap, Unjudged};
 
 /// The number of a worker. Worker 0 is the thread of the command.
@@ -10,6 +10,8 @@ pub(super) type Worker = usize;
 
 #[derive(Debug)]
 pub(super) enum Work {
+    /// Begin a recording without these tests. No check of an earlier one is running, or will follow.
+    BeginWalk(Vec<String>),
     /// Record the tests up to the next request or the end of a test.
     Walk,
     /// Run the next seed.
@@ -74,7 +76,7 @@ pub(super) struct Walked {
     pub(super) tests: u64,
     /// The tests that have failed in this part of the walk, and are not accepted.
     pub(super) failed_tests: BTreeSet<String>,
-    /// The attempts of the routes that a test has just reached, or at the end those of the whole suite.
+    /// The attempts of the routes that a test has just reached, or at the end those of the whole walk.
     pub(super) plan: Option<Plan>,
 }
 
@@ -87,6 +89,8 @@ pub(super) struct Plan {
     pub(super) results: CallResults,
     /// The routes that have another name than in an earlier plan.
     pub(super) renamed: BTreeMap<String, String>,
+    /// What the history keeps of the recording, unless that has failed.
+    pub(super) seen: Option<Seen>,
 }
 
 #[derive(Clone, Debug)]
@@ -97,7 +101,7 @@ pub(super) struct Planned {
     /// The position of its point in the results of its plan, and its own among the attempts of that point.
     pub(super) place: (usize, usize),
     pub(super) kind: Kind,
-    pub(super) urgency: Urgency,
+    pub(super) key: Key,
     /// Whether it belongs to this shard.
     pub(super) is_own: bool,
 }
@@ -146,7 +150,7 @@ pub(crate) enum Certainty {
     Established,
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Conclusion {
     pub(super) end: AttemptEnd,
     /// How many tests have failed with an excuse.

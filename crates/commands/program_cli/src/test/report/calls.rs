@@ -8,11 +8,15 @@ use seedstorm_oracle::history::JointCoverage;
 use seedstorm_oracle::results::{AttemptEnd, CallResults, Gap, Unjudged, WriteRoute};
 
 use crate::accept::AcceptState;
-use crate::test::call_summary::{CallCounts, FindingGroup, has_no_point};
+use crate::test::call_summary::{CallCounts, has_no_point};
 use crate::test::calls::Workload;
+use crate::test::finding_groups::FindingGroup;
 use crate::test::results::SuiteResults;
 
 const MORE_TIME: &str = "allow more time with --for, or divide the work with --shard";
+
+pub(super) const MAY_FIND_MORE: &str = "the findings so far are accepted, but the search has not finished, so the next \
+    command may find more; repeat --accept-all with a longer --for";
 
 pub(super) fn violations(scenario: &ScenarioResults) -> Vec<FindingGroup<'_>> {
     FindingGroup::of_violations(&SuiteResults::of(scenario).new_call_findings())
@@ -52,7 +56,7 @@ pub(super) fn accepted(scenario: &ScenarioResults) -> Vec<&str> {
 pub(super) fn other_findings(scenario: &ScenarioResults) -> String {
     let part = |n: usize, what| if n == 0 { String::new() } else { format!("; {}", plural(n as u64, what)) };
     part(unconfirmed(scenario).len(), "unconfirmed violation")
-        + &part(warnings(scenario).len(), "warning")
+        + &part(warnings(scenario).len() + SuiteResults::of(scenario).entries_for_tables().len(), "warning")
         + &part(accepted(scenario).len(), "accepted finding")
 }
 
@@ -162,11 +166,24 @@ pub(super) fn unjudged_name(route: &WriteRoute) -> String {
 
 /// How many write routes were judged, and a line for each reason why others were not.
 fn judgement(calls: &CallResults) -> Vec<String> {
-    let all = calls.write_routes.len() as u64;
-    let judged = calls.write_routes.iter().filter(|route| route.not_judged.is_none()).count() as u64;
-    let rest = if judged < all { "; not judged:" } else { "" };
-    let mut lines =
-        Vec::from_iter((all > 0).then(|| format!("judged {} of {}{rest}", count(judged), plural(all, "write route"))));
+    let routes =
+        |is_counted: fn(&WriteRoute) -> bool| calls.write_routes.iter().filter(|it| is_counted(it)).count() as u64;
+    let (all, judged) = (routes(|_| true), routes(|route| route.not_judged.is_none()));
+    let mut line = format!("judged {} of {}", count(judged), plural(all, "write route"));
+    if let partly @ 1.. = routes(WriteRoute::is_at_least_partly_judged) - judged {
+        line += &format!(", and {} partly", count(partly));
+    }
+    if let earlier @ 1.. = routes(|route| route.by_earlier_commands) {
+        line += &format!(" ({} with the runs of earlier commands)", count(earlier));
+    }
+    if judged < all {
+        line += if calls.unjudged_routes().keys().any(|why| why.is_partial()) {
+            "; not fully judged:"
+        } else {
+            "; not judged:"
+        };
+    }
+    let mut lines = Vec::from_iter((all > 0).then_some(line));
     for (why, routes) in calls.unjudged_routes() {
         let ([reason, remedy], names) = (why.words(), Vec::from_iter(routes.into_iter().map(unjudged_name)));
         lines.push(format!("  {}: {reason}; {remedy}", visible(&some_of(&names))));

@@ -15,7 +15,7 @@ use seedstorm_oracle::results::Gap;
 
 use super::calls;
 use super::failed_tests::{self, Failing};
-use crate::test::call_summary::FindingGroup;
+use crate::test::finding_groups::FindingGroup;
 use crate::test::results::SuiteResults;
 
 const INJECTED: Section = Section { heading: "These met an injected error, and got no wrong result", advice: "" };
@@ -44,6 +44,7 @@ pub(super) fn of_suite(scenario: &ScenarioResults) -> Vec<Entry<'_>> {
     all.extend(obstacles.map(|text| Entry { section: Some(OBSTACLES), ..Entry::remark(Kind::Obstacle, text) }));
     all.extend(calls::warnings(scenario).iter().map(|group| of_similar_warnings(group, scenario)));
     let mut add = |kind, texts: Vec<String>| all.extend(texts.iter().map(|text| Entry::remark(kind, text)));
+    add(Kind::Warning, own.entries_for_tables());
     add(Kind::Note, skipped_tests::skip_notes(scenario));
     add(Kind::Outdated, own.outdated_entries(tally));
     // Without any service, there would be no call to break even if the tests reached the application over the network.
@@ -52,6 +53,7 @@ pub(super) fn of_suite(scenario: &ScenarioResults) -> Vec<Entry<'_>> {
     add(Kind::Note, gaps.map(ToString::to_string).collect());
     add(Kind::Coverage, calls::coverage(scenario));
     add(Kind::Incomplete, Vec::from_iter(calls::incomplete_text(scenario)));
+    add(Kind::Unknown, Vec::from_iter(own.may_find_more.then(|| calls::MAY_FIND_MORE.to_owned())));
     add(Kind::TooFew, scenario.too_few.iter().map(ToString::to_string).collect());
     add(Kind::Accepted, calls::accepted(scenario).into_iter().map(str::to_owned).collect());
     all

@@ -9,11 +9,13 @@ use seedstorm_oracle::results::{AttemptEnd, CallResults, Injection, PointResult}
 
 use super::calls::unjudged_name;
 use crate::test::call_summary::{routes, worst_end};
+use crate::test::finding_groups::FindingGroup;
 
 const NOT_JUDGED: &str = "some of its calls were not tried, or gave no verdict";
 
-/// The status of each route unless it has a violation. One that was not judged is skipped, with the reason.
-pub(super) fn checks(calls: &CallResults) -> Vec<Check<'_>> {
+/// The status of each route unless it has a violation. One that this command has not judged is skipped, with the
+/// reason, and so is one whose violation is listed under another route.
+pub(super) fn checks<'a>(calls: &'a CallResults, violations: &[FindingGroup<'a>]) -> Vec<Check<'a>> {
     fn check(route: &str, why_skipped: Option<String>) -> Check<'_> {
         let status = if why_skipped.is_some() { Status::Skipped } else { Status::Passed };
         let reason = why_skipped.unwrap_or_default();
@@ -21,7 +23,18 @@ pub(super) fn checks(calls: &CallResults) -> Vec<Check<'_>> {
     }
     let mut unjudged: BTreeMap<&str, String> = BTreeMap::new();
     for route in &calls.write_routes {
-        unjudged.extend(route.not_judged.map(|why| (&*route.route, format!("not judged: {}", why.words().join("; ")))));
+        let why = match route.not_judged {
+            Some(why) => {
+                format!("{} judged: {}", if why.is_partial() { "partly" } else { "not" }, why.words().join("; "))
+            }
+            None if route.by_earlier_commands => "judged with the runs of earlier commands".to_owned(),
+            None => continue,
+        };
+        unjudged.insert(&route.route, why);
+    }
+    for group in violations {
+        unjudged
+            .extend(group.other_routes().into_iter().map(|route| (route, format!("violated; see {}", group.title()))));
     }
     let mut all = Vec::new();
     for (route, points) in routes(calls) {

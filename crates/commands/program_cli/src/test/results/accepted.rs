@@ -20,7 +20,32 @@ fn is_acceptable(finding: &Finding) -> bool {
     matches!(finding.shape.fault, FailureKind::Safety | FailureKind::Liveness)
 }
 
+/// The narrowest names that accept these findings, in order. A pair is named only once.
+fn entries_of<'a>(findings: impl Iterator<Item = &'a CallFinding>) -> BTreeSet<String> {
+    let mut names = BTreeSet::new();
+    for finding in findings {
+        if !finding.names().any(|name| names.contains(&normalised(&name))) {
+            names.insert(normalised(&finding.entry()));
+        }
+    }
+    names
+}
+
+/// The route or the two routes in the name of a finding.
+fn routes_in(name: &str) -> impl Iterator<Item = &str> {
+    name.split_once(' ').unwrap_or_default().1.split(" with ").filter(|subject| subject.contains(' '))
+}
+
+fn in_quotes(names: &BTreeSet<String>) -> String {
+    Vec::from_iter(names.iter().map(|name| format!("\"{name}\""))).join(" and ")
+}
+
 impl SuiteResults {
+    /// The findings of broken calls, confirmed or not.
+    fn call_findings(&self) -> impl Iterator<Item = &CallFinding> {
+        self.calls.iter().flat_map(|calls| calls.findings.iter().chain(&calls.unconfirmed))
+    }
+
     /// The violations and warnings of broken calls that are not accepted.
     pub(crate) fn new_call_findings(&self) -> Vec<&CallFinding> {
         let all = self.calls.iter().flat_map(|calls| &calls.findings);
@@ -36,10 +61,7 @@ impl SuiteResults {
 
     /// The names that would accept all remaining findings, in order.
     pub(crate) fn new_names(&self, tally: &Tally) -> Vec<String> {
-        let mut names = BTreeSet::new();
-        for finding in self.new_call_findings() {
-            names.insert(normalised(&finding.name()));
-        }
+        let mut names = entries_of(self.call_findings().filter(|finding| !lists_finding(&self.accept, finding)));
         for finding in tally.findings.iter().filter(|finding| is_acceptable(finding)) {
             let kind = if is_broken(finding, tally) { FAILING_TEST } else { FLAKY_TEST };
             names.insert(normalised(&format!("{kind} {}", finding.name())));
@@ -93,10 +115,10 @@ impl SuiteResults {
             missing.push(gap);
         }
         for index in 0..self.accept.len() {
-            let name = &self.accept[index].name;
-            self.accept[index].state = match name.split_once(' ').unwrap_or_default() {
+            let entry = &self.accept[index];
+            self.accept[index].state = match entry.name.split_once(' ').unwrap_or_default() {
                 (kind @ (FLAKY_TEST | FAILING_TEST), test) => self.state_of_test(tally, test, kind == FLAKY_TEST),
-                (_, route) => self.state_of_route(tally, name, route),
+                (_, route) => self.state_of_route(tally, entry, route),
             };
         }
     }
@@ -117,10 +139,10 @@ impl SuiteResults {
         }
     }
 
-    fn state_of_route(&self, tally: &Tally, name: &str, route: &str) -> AcceptState {
+    fn state_of_route(&self, tally: &Tally, entry: &AcceptEntry, route: &str) -> AcceptState {
         let Some(calls) = &self.calls else { return AcceptState::Unchecked };
         // A race may be named by its table or by its pair, and any pair could show it.
-        let is_of = |rule: Rule| name.split(' ').next() == Some(rule.name());
+        let is_of = |rule: Rule| entry.name.split(' ').next() == Some(rule.name());
         let is_race = is_of(Rule::LostUpdate);
         let needs_pairs = is_race || [Rule::RaceError, Rule::RequestRace, Rule::RaceLosesWrite].into_iter().any(is_of);
         let has_pairs = |point: &PointResult| point.attempts.iter().any(|it| it.fault == Injection::Overtake);
@@ -137,27 +159,72 @@ impl SuiteResults {
                 point.attempts.iter().filter(|it| if it.fault == Injection::Overtake { needs_pairs } else { !is_race });
             attempts.all(|it| it.end > AttemptEnd::Inconclusive && !it.awaits_last_pass)
         };
-        if calls.findings.iter().flat_map(CallFinding::names).any(|other| normalised(&other) == name) {
+        // `--faults races` says nothing about the findings of other faults.
+        let mut faults = calls.points.iter().flat_map(|point| &point.attempts).map(|attempt| attempt.fault);
+        let lacks_faults = !needs_pairs && faults.all(|it| matches!(it, Injection::Overtake | Injection::Duplicate));
+        if self.call_findings().any(|finding| entry.covers(finding)) {
             AcceptState::Occurs
-        } else if !calls.has_reference || is_in_doubt || !points.iter().all(is_judged) {
+        } else if !calls.has_reference || is_in_doubt || lacks_faults && !calls.points.is_empty() {
             AcceptState::Unchecked
-        } else if points.is_empty() {
+        } else if points.is_empty() && !is_race || routes_in(&entry.name).any(|route| !self.has_route(route)) {
             AcceptState::Gone
-        } else {
+        } else if points.iter().all(is_judged) {
             AcceptState::Fixed
+        } else {
+            AcceptState::Unchecked
         }
+    }
+
+    /// Whether the tests have reached a route.
+    fn has_route(&self, route: &str) -> bool {
+        self.calls.iter().any(|calls| {
+            let mut all = calls.points.iter().map(|it| &it.route).chain(calls.write_routes.iter().map(|it| &it.route));
+            all.any(|known| normalised(known) == route)
+        })
+    }
+
+    /// The entries for the pairs that an entry for a whole table has accepted.
+    pub(crate) fn pairs_of_table(&self, entry: &AcceptEntry) -> BTreeSet<String> {
+        entries_of(self.call_findings().filter(|finding| entry.covers_by_table(finding)))
+    }
+
+    /// A warning for each entry that has accepted a race by its table.
+    pub(crate) fn entries_for_tables(&self) -> Vec<String> {
+        let warning = |entry @ AcceptEntry { name, place, .. }: &AcceptEntry| {
+            let pairs = in_quotes(&Some(self.pairs_of_table(entry)).filter(|pairs| !pairs.is_empty())?);
+            Some(format!("{place}: \"{name}\" also accepts all future races on that table; replace it with {pairs}"))
+        };
+        self.accept.iter().filter_map(warning).collect()
+    }
+
+    /// Of these new findings, the most similar one that an entry would accept if its missing routes had other names.
+    fn successor<'a>(&self, name: &str, new_names: &'a [String]) -> Option<&'a String> {
+        let (kept, gone): (Vec<&str>, Vec<&str>) = routes_in(name).partition(|route| self.has_route(route));
+        let fits = |new: &&String| {
+            new.split(' ').next() == name.split(' ').next()
+                && kept.iter().all(|it| routes_in(new).any(|new| new == *it))
+        };
+        let new_words = |new: &&String| new.split([' ', '/']).filter(|word| !name.contains(word)).count();
+        new_names.iter().filter(fits).min_by_key(new_words).filter(|_| !gone.is_empty())
     }
 
     /// A sentence for each entry of [`accept`](Self::accept) that no longer occurs.
     pub(crate) fn outdated_entries(&self, tally: &Tally) -> Vec<String> {
         let new_names = self.new_names(tally);
-        let sentence = |AcceptEntry { name, place, state }: &AcceptEntry| {
+        let sentence = |AcceptEntry { name, place, state, .. }: &AcceptEntry| {
             let is_cut_off = || new_names.iter().any(|new| new.starts_with(&format!("{name} #")));
-            let advice = match state {
-                AcceptState::Unchecked | AcceptState::Occurs => return None,
-                AcceptState::Fixed => "remove the entry",
-                AcceptState::Gone if is_cut_off() => "put it in quotes, because \" #\" begins a comment in YAML",
-                AcceptState::Gone => "there is no such test or route with calls, so correct or remove the entry",
+            let is_test = [FLAKY_TEST, FAILING_TEST].iter().any(|kind| name.starts_with(kind));
+            let advice = match (state, self.successor(name, &new_names).filter(|_| !is_test)) {
+                (AcceptState::Unchecked | AcceptState::Occurs, _) => return None,
+                (AcceptState::Fixed, _) => "remove the entry",
+                (AcceptState::Gone, _) if is_cut_off() => "put it in quotes, because \" #\" begins a comment in YAML",
+                (AcceptState::Gone, None) => {
+                    "there is no such test or route with calls, so correct or remove the entry"
+                }
+                (AcceptState::Gone, Some(new)) => {
+                    let advice = format!("if it was renamed, replace the entry with \"{new}\"");
+                    return Some(format!("{place}: a route of the accepted finding \"{name}\" is gone; {advice}"));
+                }
             };
             Some(format!("{place}: the accepted finding \"{name}\" no longer occurs; {advice}"))
         };

@@ -46,8 +46,6 @@ pub(super) struct BrokenCalls {
     /// The tests that have failed in the recording, and are not accepted.
     pub(super) failed_tests: BTreeSet<String>,
     pub(super) error: Option<CliError>,
-    /// The identities of the findings that the user has been told of.
-    told: BTreeSet<(Rule, String, String)>,
 }
 
 /// The stage while it runs.
@@ -136,7 +134,8 @@ impl Stage<'_> {
             reproducer.scenario.params.insert(INSTALLED.to_owned(), version.into());
         }
         let key = RngKey::new(Seed(finding.rank.into())).fold_in_str(&finding.route).fold_in_str(&finding.variant);
-        let name = format!("{}-{:06x}{mark}{REPRODUCER_SUFFIX}", name_part(&finding.name()), key.bits() >> 40);
+        let subject = finding.names_of_tables().next().unwrap_or_else(|| finding.entry());
+        let name = format!("{}-{:06x}{mark}{REPRODUCER_SUFFIX}", name_part(&subject), key.bits() >> 40);
         let is_race = matches!(finding.rule, Rule::LostUpdate | Rule::RequestRace);
         let case = SuiteCase::of_call(self.seeds.pipeline.save(Seed(0), &name, reproducer)?, is_race);
         finding.details.push(Label::Replay.row(case.run.kept.replay.clone()));
@@ -175,16 +174,6 @@ impl Observer for Stage<'_> {
     }
 
     fn on(&self, event: &calls::Event) {
-        // The search with all tests shows again what the one with some has.
-        if let calls::Event::Found(finding, Certainty::Established) = event {
-            let (rule, route, variant) = finding.identity();
-            if !self.found().told.insert((rule, route.to_owned(), variant.to_owned())) {
-                return;
-            }
-        }
-        if let calls::Event::Dismissed(finding, _) = event {
-            self.found().told.retain(|(rule, route, variant)| (*rule, &**route, &**variant) != finding.identity());
-        }
         self.seeds.listener.on_suite(SuiteEvent::Search(event));
     }
 

@@ -169,7 +169,12 @@ impl Setup {
         std::fs::write(&compose, COMPOSE).unwrap();
         let mut document = shipped::load(&compose).unwrap();
         document.value_mut()["params"]["suite"] = true.into();
-        let entry = |name: &str| AcceptEntry { name: name.into(), place: String::new(), state: AcceptState::Unchecked };
+        let entry = |name: &str| AcceptEntry {
+            name: name.into(),
+            place: String::new(),
+            state: AcceptState::Unchecked,
+            is_exact: true,
+        };
         let files = Files::new(out.clone(), false, None);
         let asked = Suite {
             enumerate: self.enumerate,

@@ -23,6 +23,8 @@ const INJECTED_IN_GATE: Section = Section {
         every request to succeed, run them with `seedstorm test` instead, or make them retry.",
 };
 
+pub(super) const STALE_CORPUS: &str = "no case of the corpus tests anything any more";
+
 /// All entries of a scenario. The most important come first.
 pub(super) fn of_scenario(scenario: &ScenarioResults) -> Vec<Entry<'_>> {
     let tally = &scenario.tally;
@@ -49,7 +51,9 @@ pub(super) fn of_files(results: &Results) -> Vec<Entry<'_>> {
     let skipped =
         results.skipped.iter().map(|it| Entry { title: it.file.clone(), ..of_file(Kind::Skipped, it, &it.error) });
     let vacuous = results.all_skipped.then(|| Entry::remark(Kind::Vacuous, "every file was skipped or left out"));
-    unusable.chain(skipped).chain(vacuous).collect()
+    let kind_of_stale = if results.is_corpus_only { Kind::Vacuous } else { Kind::Warning };
+    let stale = results.has_stale_corpus().then(|| Entry::remark(kind_of_stale, STALE_CORPUS));
+    unusable.chain(skipped).chain(vacuous).chain(stale).collect()
 }
 
 pub(super) fn of_corpus_case(case: &CorpusCase) -> Entry<'_> {

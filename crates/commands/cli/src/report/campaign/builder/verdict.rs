@@ -7,6 +7,7 @@ use seedstorm_campaign::campaign::{CampaignVerdict, Results, ScenarioResults};
 use seedstorm_campaign::runner::PROGRAM;
 
 use super::added::{REPORT_SECTIONS, Wording};
+use super::entries::STALE_CORPUS;
 use super::skipped_tests;
 use super::statistics::{branch_count, per_cent};
 use super::{explored, limits};
@@ -170,6 +171,8 @@ fn totals(results: &Results) -> String {
     let mut line = parts.join(", ");
     if results.all_skipped {
         line += "; every file was skipped or left out";
+    } else if results.has_stale_corpus() {
+        line += &format!("; {STALE_CORPUS}");
     } else if results.verdict() == CampaignVerdict::Vacuous && failures == 0 {
         line += "; no failures, but a required fault, event or check never happened";
     }

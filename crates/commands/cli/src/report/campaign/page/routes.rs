@@ -34,7 +34,11 @@ fn unjudged(groups: &[UnjudgedRoutes]) -> String {
         let names = Vec::from_iter(names.iter().map(|name| format!("<code>{}</code>", Escaped(name))));
         html += &format!("<li>{}<br><span class=\"dim\">{}</span>\n", names.join(", "), Escaped(why));
     }
-    if html.is_empty() { html } else { format!("<h3>Write routes that were not judged</h3>\n<ul>\n{html}</ul>\n") }
+    if html.is_empty() {
+        html
+    } else {
+        format!("<h3>Write routes that were not judged, or only partly</h3>\n<ul>\n{html}</ul>\n")
+    }
 }
 
 /// The routes that were not judged or that no test reads back, and the table of all routes.

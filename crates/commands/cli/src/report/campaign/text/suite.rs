@@ -46,7 +46,7 @@ fn add_findings<'a>(out: &mut TextReport, entries: &[Entry<'a>], is_verbose: boo
         _ => vec![entry.clone()],
     };
     let entries: Vec<Entry<'_>> = entries.iter().flat_map(in_full).collect();
-    let has_brief_warning = entries.iter().any(|entry| entry.kind == Kind::Warning && entry.is_brief);
+    let has_brief_warning = entries.iter().any(|it| it.kind == Kind::Warning && it.is_brief && !it.parts.is_empty());
     let advice = Entry::remark(Kind::Note, "--verbose and --report FILE.html show the details of each warning");
     let shown =
         entries.iter().filter(|it| it.is_finding() || matches!(it.kind, Kind::Obstacle | Kind::Outdated | Kind::Note));

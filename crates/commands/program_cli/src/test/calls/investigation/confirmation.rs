@@ -24,7 +24,7 @@ impl Confirmation<'_> {
     fn shows(&self, found: &Objection) -> Option<Objection> {
         let is_same = |it: &Objection| {
             let (one, other) = (&it.finding, &found.finding);
-            one.has_same_cause(other) || (one.rule, &one.variant) == (other.rule, &other.variant)
+            one.has_same_damage(other) || (one.rule, &one.variant) == (other.rule, &other.variant)
         };
         let mut same = objections(&self.run).into_iter().find(is_same)?;
         same.finding = CallFinding { details: same.finding.details, view: same.finding.view, ..found.finding.clone() };

@@ -25,6 +25,10 @@ pub(super) struct Memo {
 pub(crate) struct Memos(Mutex<BTreeMap<u64, Memo>>);
 
 impl Memos {
+    pub(crate) fn clear(&self) {
+        locked(&self.0).clear();
+    }
+
     pub(super) fn take(&self, id: u64) -> Memo {
         locked(&self.0).remove(&id).unwrap_or_default()
     }

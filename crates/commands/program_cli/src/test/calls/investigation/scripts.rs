@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use seedstorm_base::time::Span;
 use seedstorm_model::fault::FaultEntry;
-use seedstorm_oracle::attempts::{Hold, Plan};
+use seedstorm_oracle::attempts::{Hold, Look, Plan};
 use seedstorm_oracle::comparison::Comparison;
 use seedstorm_oracle::controls::NoControl;
 use seedstorm_oracle::experiment::{Course, Experiment, FULL_FREEZE};
@@ -12,7 +12,7 @@ use seedstorm_oracle::record::Played;
 use seedstorm_oracle::results::{AttemptEnd, Gap, Injection, Rule, Unjudged};
 use seedstorm_oracle::script::{Order, Reading, Script};
 
-use super::{Investigation, objection};
+use super::{Investigation, objection, objections};
 use crate::test::calls::runs::{Finished, Halt, locked};
 use crate::test::calls::tuning::MOST_CONTROLS;
 
@@ -89,15 +89,16 @@ impl Investigation<'_, '_> {
         let (mut end, mut needs_answers) = (None, plan.needs_answers);
         match self.script_with_rows(&plan)? {
             Ok((script, blind_spot)) => {
-                self.blind_spot = blind_spot;
+                self.conclusion.blind_spot = blind_spot;
                 end = Some(self.hold_at_each_place(script, &plan)?);
             }
             Err(NoControl::Unrelated) => {
-                (self.blind_spot, end) = (Some(Unjudged::Unrelated), Some(AttemptEnd::Recovered));
+                (self.conclusion.blind_spot, end) = (Some(Unjudged::Unrelated), Some(AttemptEnd::Recovered));
             }
             Err(NoControl::Unreadable) => needs_answers = true,
         }
-        let is_blind = self.blind_spot.is_some_and(|why| !matches!(why, Unjudged::Unrelated | Unjudged::Varying));
+        let is_blind =
+            self.conclusion.blind_spot.is_some_and(|why| !matches!(why, Unjudged::Unrelated | Unjudged::Varying));
         if !needs_answers && !is_blind || self.has_lost_update {
             return Ok(end.unwrap_or(AttemptEnd::Recovered));
         }
@@ -105,17 +106,20 @@ impl Investigation<'_, '_> {
         match answers.unwrap_or(Err(NoControl::Unreadable)) {
             Ok((script, blind_spot)) => {
                 self.checked.gaps.extend(blind_spot.is_none().then_some(Gap::ComparedAnswers));
-                self.blind_spot = blind_spot.map(|why| self.blind_spot.filter(|_| is_blind).unwrap_or(why));
+                self.conclusion.blind_spot =
+                    blind_spot.map(|why| self.conclusion.blind_spot.filter(|_| is_blind).unwrap_or(why));
                 end = end.max(Some(self.hold_at_each_place(script, &plan)?));
             }
             Err(NoControl::Unrelated) if end.is_none() => {
-                (self.blind_spot, end) = (Some(Unjudged::Unrelated), Some(AttemptEnd::Recovered));
+                (self.conclusion.blind_spot, end) = (Some(Unjudged::Unrelated), Some(AttemptEnd::Recovered));
             }
             Err(NoControl::Unrelated) => {}
             Err(NoControl::Unreadable) if plan.rows.is_some() && end.is_none() => {
-                self.blind_spot = Some(Unjudged::UnreadableTable);
+                self.conclusion.blind_spot = Some(Unjudged::UnreadableTable);
             }
-            Err(NoControl::Unreadable) => self.blind_spot = self.blind_spot.or(Some(Unjudged::Unread)),
+            Err(NoControl::Unreadable) => {
+                self.conclusion.blind_spot = self.conclusion.blind_spot.or(Some(Unjudged::Unread))
+            }
         }
         Ok(end.unwrap_or(AttemptEnd::Inconclusive))
     }
@@ -141,7 +145,7 @@ impl Investigation<'_, '_> {
                 script.remove_noise(&mut |control| self.play(control))?;
                 run = self.run_script(&script)?;
                 if !is_second && script.expected.as_ref().is_some_and(|it| !it.shows_change()) {
-                    self.blind_spot = self.blind_spot.or(Some(Unjudged::Varying));
+                    self.conclusion.blind_spot = self.conclusion.blind_spot.or(Some(Unjudged::Varying));
                 }
             }
             self.is_visible = matches!(script.reading, Reading::Answers(_));
@@ -158,13 +162,13 @@ impl Investigation<'_, '_> {
             has_met_lock = run.comparison().is_some_and(Comparison::has_met_lock);
             has_struck |= run.comparison().is_some();
             self.first = run.experiment.clone();
-            end = end.max(self.follow_objections(&run)?);
+            end = end.max(self.follow(&run, &objections(&run))?);
             self.has_lost_update = objection(&run, Rule::LostUpdate).is_some();
             if self.has_lost_update {
                 break;
             }
         }
-        self.blind_spot = self.blind_spot.or((!has_struck).then_some(Unjudged::Inconclusive));
+        self.conclusion.blind_spot = self.conclusion.blind_spot.or((!has_struck).then_some(Unjudged::Inconclusive));
         Ok(end.unwrap_or(AttemptEnd::Recovered))
     }
 
@@ -180,8 +184,9 @@ impl Investigation<'_, '_> {
     }
 
     /// Plays the retry after this time. Returns `None` if the request does not work that late even without a fault.
-    fn retry_after(&mut self, freeze: Span) -> Result<Option<Arc<Finished>>, Halt> {
-        let Some(script) = self.attempt.retry(&self.recording.recorded.reference, freeze) else { return Ok(None) };
+    fn retry_after(&mut self, freeze: Span, look: Look) -> Result<Option<Arc<Finished>>, Halt> {
+        let reference = &self.recording.recorded.reference;
+        let Some(script) = self.attempt.retry(reference, freeze, look) else { return Ok(None) };
         let Ok((script, _)) = self.with_controls(&script)? else { return Ok(None) };
         let late = script.expected.as_ref().and_then(|expected| expected.allowed.last());
         if late.is_some_and(|late| late.answers.iter().any(|answer| answer.blames_client())) {
@@ -191,20 +196,47 @@ impl Investigation<'_, '_> {
         self.run_script(&script).map(Some)
     }
 
-    /// Sends a failed request again after a short freeze. If that shows damage, the application gets a long one,
-    /// because a lock or a stored answer may expire.
-    pub(super) fn retry(&mut self) -> Result<Option<AttemptEnd>, Halt> {
+    /// Sends the request again after a short freeze if it fails, and looks at the result. If that shows damage, the
+    /// application gets a long freeze, because a lock or a stored answer may expire. Returns `None` if no damage lasts.
+    #[expect(clippy::option_option, reason = "the confirmation of the damage may be postponed")]
+    pub(super) fn retry(&mut self, look: Look) -> Result<Option<Option<AttemptEnd>>, Halt> {
         let (screening, mut end) = (self.first.clone(), None);
         let (short, long) = self.attempt.retry_times();
-        if self.retry_after(short)?.is_some_and(|run| differs(&run)) {
-            match long.iter().find_map(|&freeze| self.retry_after(freeze).transpose()).transpose()? {
-                Some(run) if differs(&run) => end = self.follow_objections(&run)?,
+        let is_damaged = |run: &Finished| {
+            if look == Look::Answers { objection(run, Rule::FalseSuccess).is_some() } else { differs(run) }
+        };
+        if self.retry_after(short, look)?.is_some_and(|run| is_damaged(&run)) {
+            match long.iter().find_map(|&freeze| self.retry_after(freeze, look).transpose()).transpose()? {
+                Some(run) if is_damaged(&run) => end = Some(self.follow(&run, &objections(&run))?),
                 Some(_) => {}
                 None => self.checked.gaps.push(Gap::FailingControl(screening.route.to_string())),
             }
         }
         self.first = screening;
         Ok(end)
+    }
+
+    /// Learns what two requests insert in turn.
+    fn send_in_turn(&mut self) -> Result<(), Halt> {
+        let in_sequence = self.control(self.first.clone(), Course::default())?.comparison().and_then(Comparison::pair);
+        let why = || Halt::Failed(format!("{} is too slow or too large to be sent twice", self.first.route));
+        self.first.usual.in_sequence = Some(in_sequence.ok_or_else(why)?);
+        Ok(())
+    }
+
+    /// If two requests insert more together than in turn, their rows show which of these INSERTs only record them.
+    pub(super) fn prepare_duplicate(&mut self) -> Result<(), Halt> {
+        self.send_in_turn()?;
+        let reference = &self.recording.recorded.reference;
+        if objection(&*self.branch(self.first.clone())?, Rule::RequestRace).is_some()
+            && let Some(script) = self.attempt.retry(reference, Span::ZERO, Look::AllRows)
+            && let Ok(controls) = script.controls(&mut |control| self.play(control))?
+            && !controls.expected.records.is_empty()
+        {
+            self.first.usual.logs = reference.logs_of(self.attempt.step, &controls.expected.records);
+            self.send_in_turn()?;
+        }
+        Ok(())
     }
 }
 

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use seedstorm_oracle::history::Trace;
+use seedstorm_oracle::history::{JointCoverage, Key, Trace};
 use seedstorm_oracle::results::{AttemptEnd, AttemptResult, CallResults, Gap, PointResult};
 
 use super::{Entry, Ledger, findings_of};
+use crate::test::calls::enumeration::Enumerated;
 use crate::test::calls::work::{Certainty, Check, Kind, Progress};
 
 /// What an attempt still needs.
@@ -30,6 +31,7 @@ impl Ledger {
             return if self.is_required(entry) { Need::Check } else { Need::LastPass };
         };
         match last.conclusion.next {
+            _ if index < self.first => Need::Nothing,
             Some(Check::Screen | Check::Confirm | Check::Repeat | Check::Recover) => Need::Check,
             _ if !last.knew_all => Need::LastPass,
             Some(Check::Thorough { .. }) if entry.position.is_some() => Need::LastPass,
@@ -37,15 +39,28 @@ impl Ledger {
         }
     }
 
-    fn own(&self) -> impl Iterator<Item = (usize, &Entry)> {
-        self.entries.iter().enumerate().filter(|(_, entry)| entry.planned.is_own)
+    pub(super) fn is_finished(&self, index: usize) -> bool {
+        self.need(index) == Need::Nothing
+    }
+
+    /// Whether all tests are recorded.
+    pub(super) fn is_whole(&self) -> bool {
+        let has_failed = |gap: &Gap| matches!(gap, Gap::FailedRun(_));
+        !self.is_reduced() && self.walked.plan.as_ref().is_some_and(|plan| !plan.results.gaps.iter().any(has_failed))
+    }
+
+    /// The entries of the current walk, and those that reduced walks have made.
+    fn counted(&self) -> impl Iterator<Item = (usize, &Entry)> {
+        let is_made = |entry: &Entry| !entry.checks.is_empty() && !self.reduced.is_closed;
+        self.entries.iter().enumerate().filter(move |&(index, entry)| index >= self.first || is_made(entry))
     }
 
     pub(crate) fn progress(&self) -> Progress {
         let new = findings_of(self.open().filter(|record| record.is_violation() && !record.observation.is_accepted));
         let (confirmed, suspected) = (new.findings.len(), new.unconfirmed.len());
-        let mut progress = Progress { is_recording: !self.knows_all(), confirmed, suspected, ..Progress::default() };
-        for (index, entry) in self.own() {
+        let is_recording = !self.knows_all() || self.is_reduced();
+        let mut progress = Progress { is_recording, confirmed, suspected, ..Progress::default() };
+        for (index, entry) in self.counted().filter(|(_, entry)| entry.planned.is_own) {
             let (is_made, need) = (!entry.checks.is_empty(), self.need(index));
             if entry.is_pair() {
                 progress.pairs_left += u64::from(need == Need::Check);
@@ -54,7 +69,7 @@ impl Ledger {
                 progress.planned += u64::from(is_made || self.is_required(entry));
                 progress.left += u64::from(need == Need::Check);
             }
-            progress.left_in_last_pass += u64::from(need == Need::LastPass && self.knows_all());
+            progress.left_in_last_pass += u64::from(need == Need::LastPass && !is_recording);
         }
         progress
     }
@@ -80,13 +95,19 @@ impl Ledger {
     pub(crate) fn results(&self) -> CallResults {
         let (kept, plan) = (findings_of(self.open()), self.walked.plan.as_ref());
         let mut results = plan.map(|plan| plan.results.clone()).unwrap_or_default();
-        if plan.is_none() && !self.failed_tests().is_empty() {
+        if self.is_reduced() {
+            results.has_reference = false;
+            // The tests that are left out may be the reason for these.
+            results
+                .gaps
+                .retain(|it| !matches!(it, Gap::FailingTests(_) | Gap::FailedRun(_) | Gap::InProcess | Gap::NoCalls));
+        } else if plan.is_none() && !self.failed_tests().is_empty() {
             results.add_gap(Gap::FailingTests(self.failed_tests().iter().cloned().collect()));
         }
         let mut places: BTreeMap<_, usize> = results.points.iter().map(PointResult::key).zip(0..).collect();
-        for (index, entry) in self.entries.iter().enumerate() {
+        for (index, entry @ Entry { point, .. }) in self.counted() {
             let result = self.result_of(index, &kept);
-            if let Some(point) = entry.early_point.as_ref().filter(|_| entry.position.is_none()) {
+            if entry.position.is_none() {
                 let route = plan.and_then(|plan| plan.renamed.get(&point.route)).unwrap_or(&point.route).clone();
                 let point = PointResult { route, ..point.clone() };
                 let place = *places.entry(point.key()).or_insert_with(|| {
@@ -105,24 +126,39 @@ impl Ledger {
             }
         }
         results.write_routes.clone_from(&self.write_routes);
-        (results.tests, results.findings, results.unconfirmed) = (self.walked.tests, kept.findings, kept.unconfirmed);
+        (results.findings, results.unconfirmed) = (kept.findings, kept.unconfirmed);
+        (results.tests, results.left_out_tests) = match self.walked.tests {
+            tests if tests < self.reduced.tests && !self.knows_all() => {
+                (self.reduced.tests, self.reduced.left_out_tests)
+            }
+            tests => (tests, self.left_out.len() as u64),
+        };
         results.judge_routes();
         results
     }
 
-    /// What the history keeps of each attempt of this shard, by its id.
-    pub(crate) fn traces(&self) -> Vec<(u64, Trace)> {
-        let trace = |(index, entry): (usize, &Entry)| {
-            let violations = self.open_of(index).filter(|record| record.is_violation());
-            let trace = Trace {
-                is_required: self.is_required(entry) && !entry.is_pair(),
-                is_pair: entry.is_pair(),
-                is_tried: !entry.checks.is_empty(),
-                is_finished: self.need(index) == Need::Nothing,
-                violation: violations.map(|record| record.needed_repetition).min(),
-            };
-            (entry.planned.id, trace)
+    /// What the history keeps of an attempt.
+    fn trace(&self, index: usize) -> (Key, Trace) {
+        let (entry, violations) = (&self.entries[index], self.open_of(index).filter(|record| record.is_violation()));
+        let trace = Trace {
+            is_required: self.is_required(entry) && !entry.is_pair() && entry.planned.is_own,
+            is_pair: entry.is_pair(),
+            is_tried: !entry.checks.is_empty(),
+            is_finished: self.is_finished(index),
+            violation: violations.map(|record| record.needed_repetition).min(),
         };
-        self.own().map(trace).collect()
+        (entry.planned.key, trace)
+    }
+
+    /// What the command has done so far, and the history with that.
+    pub(crate) fn summary(&self) -> Enumerated {
+        let (mut results, progress, mut history) = (self.results(), self.progress(), self.history.clone());
+        history.is_unfinished = !results.has_reference || progress.left + progress.pairs_left > 0;
+        let traces = self.of_walk().map(|index| self.trace(index)).collect();
+        let joint = history.add(&self.seen, self.is_whole(), traces, &mut results.write_routes);
+        let joint = JointCoverage { changed_routes: joint.changed_routes + self.reduced.changed_routes, ..joint };
+        let failed_tests = self.failed_tests().iter().filter(|_| !self.is_reduced()).cloned().collect();
+        let joint_coverage = (joint.earlier_commands > 0).then_some(joint);
+        Enumerated { results, failed_tests, progress, history, joint_coverage, ..Enumerated::default() }
     }
 }

@@ -3,11 +3,12 @@
 use std::num::NonZeroUsize;
 use std::time::Duration;
 
-use seedstorm_base::rng::{RandomSource, RngKey, Seed};
-use seedstorm_oracle::history::Urgency;
-use seedstorm_oracle::results::{AttemptEnd, AttemptResult, CallFinding, Injection, PointResult, Rule};
+use seedstorm_base::rng::{RandomSource, RngKey, Seed, content_hash};
+use seedstorm_oracle::history::{History, Key, Seen, SeenTest};
+use seedstorm_oracle::results::{AttemptEnd, AttemptResult, CallFinding, Injection, PointResult, Rule, WriteRoute};
 
 use super::Planner;
+use crate::test::calls::ledger::Ledger;
 use crate::test::calls::work::{
     Assignment, Certainty, Check, Checked, Conclusion, Dismissal, Event, Kind, Observation, Plan, Planned, SeedEnd,
     Walked, Work, WorkResult,
@@ -31,7 +32,7 @@ pub(super) enum Truth {
     NeedsLastPass,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Copy, Debug)]
 pub(super) struct FakeAttempt {
     pub(super) id: u64,
     pub(super) route: usize,
@@ -40,7 +41,6 @@ pub(super) struct FakeAttempt {
     /// Whether the part that ends with its test plans it, and whether the whole suite does.
     pub(super) is_early: bool,
     pub(super) is_in_whole: bool,
-    pub(super) urgency: Urgency,
     pub(super) truth: Truth,
     pub(super) seconds: u64,
 }
@@ -52,6 +52,11 @@ pub(super) struct FakeSuite {
     pub(super) failing_test: Option<usize>,
     pub(super) attempts: Vec<FakeAttempt>,
     pub(super) seconds_of_seed: u64,
+    /// Whether the command is not the first, and whether the code of route 0 has changed since that.
+    pub(super) has_history: bool,
+    pub(super) has_changed: bool,
+    /// Whether its last test fails without the first.
+    pub(super) is_dependent: bool,
 }
 
 fn one_of<T: Copy>(rng: &mut dyn RandomSource, all: &[T]) -> T {
@@ -69,10 +74,9 @@ impl FakeSuite {
             (0..count).map(|_| (one_of(rng, &[0, 1, 1, 5, 600]), one_of(rng, &[0, 3, 40, 3_000]))).collect();
         tests[0].0 += one_of(rng, &[1, 10, 200]);
         let failing_test = (rng.below(8) == 0).then(|| rng.below(count) as usize);
-        let mut suite = Self { tests, failing_test, attempts: Vec::new(), seconds_of_seed: one_of(rng, &[1, 30, 900]) };
+        let mut suite = Self { tests, failing_test, seconds_of_seed: one_of(rng, &[1, 30, 900]), ..Self::default() };
         let truths =
             [Warning, Violation, Violation, Flaky, Aborted, Explained, NeedsAllTests, NeedsRecovery, NeedsLastPass];
-        let urgencies = [Urgency::NewCall, Urgency::Failed, Urgency::FailedWhenRepeated, Urgency::Tried(1)];
         let (rarely, has_history) = (one_of(rng, &[2, 6, 100]), rng.below(4) == 0);
         for route in 0..rng.below(6) as usize {
             let first_test = rng.below(count);
@@ -89,7 +93,6 @@ impl FakeSuite {
                             kind,
                             is_early,
                             is_in_whole: test == best_test,
-                            urgency: if has_history { one_of(rng, &urgencies) } else { Urgency::Untried },
                             truth: if rng.below(rarely) == 0 { one_of(rng, &truths) } else { Nothing },
                             seconds: one_of(rng, &[1, 1, 2, 20, 500]),
                         });
@@ -97,40 +100,55 @@ impl FakeSuite {
                 }
             }
         }
-        suite
+        Self { has_history, has_changed: rng.below(2) == 0, is_dependent: rng.below(4) == 0, ..suite }
     }
 
-    fn plan(&self, is_whole: bool, test: usize, (shard, shards): (u64, u64)) -> Plan {
-        let mut plan = Plan { is_whole, ..Plan::default() };
+    /// The plan after these tests.
+    fn plan(&self, is_whole: bool, tests: &[usize], (shard, shards): (u64, u64)) -> Plan {
+        let (mut plan, mut seen) = (Plan { is_whole, ..Plan::default() }, Seen::default());
         plan.results.has_reference = true;
-        for attempt in
-            self.attempts.iter().filter(|it| if is_whole { it.is_in_whole } else { it.is_early && it.test == test })
-        {
-            let FakeAttempt { id, kind, urgency, .. } = *attempt;
-            let fault = if kind.is_pair() { Injection::Overtake } else { Injection::Outage };
-            let attempts = vec![AttemptResult {
-                fault,
-                end: AttemptEnd::NotTried,
-                excused: 0,
-                awaits_last_pass: false,
-                blind_spot: None,
-            }];
-            let (route, call) = (attempt.route.to_string(), format!("{kind:?}"));
-            // The whole plan may give an attempt another shard than its part has.
-            let is_own = (id + u64::from(is_whole)) % shards == shard;
-            let place = (plan.results.points.len(), 0);
-            plan.attempts.push(Planned { id, step: attempt.test, place, kind, urgency, is_own });
-            plan.results.points.push(PointResult { route, call, is_write: true, attempts, ..PointResult::default() });
+        for &test in tests {
+            let routes =
+                self.attempts.iter().filter(|it| it.test == test).map(|it| content_hash(&it.route.to_string()));
+            seen.tests.push(SeenTest { name: format!("file::{test}"), routes: routes.collect(), is_kept: false });
         }
-        plan
+        for attempt in self.attempts.iter().filter(|it| tests.contains(&it.test)) {
+            let (FakeAttempt { id, kind, .. }, route) = (*attempt, attempt.route.to_string());
+            let key = Key { route: content_hash(&route), attempt: kind as u64, call: None };
+            if seen.routes.insert(key.route, vec![(0, (self.has_changed && attempt.route == 0).into())]).is_none() {
+                plan.results.write_routes.push(WriteRoute { route: route.clone(), ..WriteRoute::default() });
+            }
+            let is_better = |it: &FakeAttempt| (it.route, it.kind) == (attempt.route, kind) && it.test > attempt.test;
+            let is_best = !self.attempts.iter().any(|it| is_better(it) && tests.contains(&it.test));
+            if if is_whole { is_best } else { attempt.is_early && tests.last() == Some(&attempt.test) } {
+                let attempts =
+                    vec![AttemptResult::new(if kind.is_pair() { Injection::Overtake } else { Injection::Outage })];
+                // The whole plan may give an attempt another shard than its part has.
+                let (is_own, place) = ((id + u64::from(is_whole)) % shards == shard, (plan.results.points.len(), 0));
+                plan.attempts.push(Planned { id, step: attempt.test, place, kind, key, is_own });
+                let call = format!("{kind:?}");
+                plan.results.points.push(PointResult {
+                    route,
+                    call,
+                    is_write: true,
+                    attempts,
+                    ..PointResult::default()
+                });
+            }
+        }
+        Plan { seen: Some(seen), ..plan }
     }
 
-    fn walk(&self, test: usize, shard: (u64, u64)) -> Walked {
+    /// What is known when a walk of these tests has got through `count` of them.
+    fn walk(&self, all: &[usize], count: usize, shard: (u64, u64)) -> Walked {
+        let tests = &all[..count.min(all.len())];
+        let lacks_first = |test: usize| self.is_dependent && test + 1 == self.tests.len() && all[0] != 0;
+        let failed = tests.last().filter(|&&test| self.failing_test == Some(test) || lacks_first(test));
         Walked {
-            steps: self.tests[..=test].iter().map(|(_, requests)| requests).sum(),
-            tests: test as u64 + 1,
-            failed_tests: (self.failing_test == Some(test)).then(|| test.to_string()).into_iter().collect(),
-            plan: Some(self.plan(test + 1 == self.tests.len(), test, shard)),
+            steps: tests.iter().map(|&test| self.tests[test].1).sum(),
+            tests: tests.len() as u64,
+            failed_tests: failed.map(|test| format!("file::{test}")).into_iter().collect(),
+            plan: Some(self.plan(tests == all, tests, shard)),
         }
     }
 }
@@ -139,23 +157,7 @@ impl FakeAttempt {
     /// All attempts of a route find the same, so that examples compete.
     pub(super) fn finding(&self, rank: u32) -> CallFinding {
         let rule = if self.truth == Truth::Warning { Rule::WrongStatus } else { Rule::LostWork };
-        let (variant, summary, details, other_routes, family, reproducer, race, view, formerly) = Default::default();
-        let (route, is_lasting) = (self.route.to_string(), false);
-        CallFinding {
-            rule,
-            route,
-            other_routes,
-            family,
-            variant,
-            rank,
-            summary,
-            details,
-            is_lasting,
-            reproducer,
-            race,
-            view,
-            formerly,
-        }
+        CallFinding { rule, route: self.route.to_string(), rank, ..CallFinding::default() }
     }
 
     /// Takes the steps of an investigation.
@@ -170,17 +172,8 @@ impl FakeAttempt {
             Truth::NeedsLastPass => is_thorough,
         };
         let next = (!is_thorough && !self.kind.is_pair()).then_some(Check::Thorough { is_repetition: true });
-        let (mut conclusion, mut certainties) = (
-            Conclusion {
-                end: AttemptEnd::Recovered,
-                excused: 0,
-                next,
-                objection: None,
-                is_aborted: false,
-                blind_spot: None,
-            },
-            Vec::new(),
-        );
+        let mut conclusion = Conclusion { end: AttemptEnd::Recovered, next, ..Conclusion::default() };
+        let mut certainties = Vec::new();
         if !is_shown {
             conclusion.next = if self.truth == Truth::NeedsRecovery { Some(Check::Recover) } else { next };
         } else if self.truth == Truth::Warning {
@@ -202,11 +195,8 @@ impl FakeAttempt {
             }
         }
         let observe = |certainty| Observation { finding: finding.clone(), certainty, is_accepted: false };
-        Checked {
-            observations: certainties.into_iter().map(observe).collect(),
-            gaps: Vec::new(),
-            conclusion: Some(conclusion),
-        }
+        let observations = certainties.into_iter().map(observe).collect();
+        Checked { observations, gaps: Vec::new(), conclusion: Some(conclusion) }
     }
 }
 
@@ -218,6 +208,8 @@ pub(super) struct Command<'a> {
     pub(super) now: u64,
     /// For each worker that is busy: when its work ends, and with which result.
     workers: Vec<Option<(u64, WorkResult)>>,
+    /// The tests of the current walk, and how many of them have run.
+    tests: Vec<usize>,
     walked: usize,
     seeds: u64,
     pub(super) events: Vec<Event>,
@@ -228,20 +220,25 @@ pub(super) struct Command<'a> {
 }
 
 impl<'a> Command<'a> {
-    pub(super) fn new(suite: &'a FakeSuite, workers: usize, shard: (u64, u64)) -> Self {
-        let planner = Planner::new(NonZeroUsize::new(workers).expect("there is a worker"));
-        let (workers, events, order) = ((0..workers).map(|_| None).collect(), Vec::new(), Vec::new());
-        Self { suite, shard, planner, now: 0, workers, walked: 0, seeds: 0, events, shown: Vec::new(), order }
+    pub(super) fn new(suite: &'a FakeSuite, workers: usize, shard: (u64, u64), history: History) -> Self {
+        let planner = Planner::new(NonZeroUsize::new(workers).expect("there is a worker"), Ledger::new(history, true));
+        let (workers, (tests, events, shown, order)) = ((0..workers).map(|_| None).collect(), Default::default());
+        Self { suite, shard, planner, now: 0, workers, tests, walked: 0, seeds: 0, events, shown, order }
     }
 
     /// Returns the seconds and the result of some work.
     fn execute(&mut self, work: &Work) -> (u64, WorkResult) {
         match work {
+            Work::BeginWalk(left_out) => {
+                let tests = (0..self.suite.tests.len()).filter(|test| !left_out.contains(&format!("file::{test}")));
+                (self.tests, self.walked) = (tests.collect(), 0);
+                self.execute(&Work::Walk)
+            }
             Work::Walk => {
                 self.order.push((None, None));
+                let seconds = self.tests.get(self.walked).map_or(0, |&test| self.suite.tests[test].0);
                 self.walked += 1;
-                let walked = self.suite.walk(self.walked - 1, self.shard);
-                (self.suite.tests[self.walked - 1].0, WorkResult::Walked(Box::new(walked)))
+                (seconds, WorkResult::Walked(Box::new(self.suite.walk(&self.tests, self.walked, self.shard))))
             }
             Work::Seed => {
                 self.order.push((Some(self.seeds), None));

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use seedstorm_oracle::results::{CallFinding, CallResults};
+use seedstorm_oracle::history::History;
+use seedstorm_oracle::results::{CallFinding, CallResults, WriteRoute};
 
 use super::fake::{Command, FakeAttempt, FakeSuite, Truth};
 use super::*;
@@ -25,10 +26,21 @@ fn results(command: &Command<'_>) -> CallResults {
     command.planner.ledger().results()
 }
 
-/// A command that is stopped at an instant which depends on the seed.
+/// An instant during the first command, which depends on the seed.
+fn limit(suite: &FakeSuite, workers: usize, seed: u64) -> u64 {
+    Command::new(suite, workers, ALONE, History::default()).run(u64::MAX).now * (seed % 23) / 22
+}
+
+/// A command that has not begun. If the suite has a history, a stopped command has come before.
+fn command(suite: &FakeSuite, workers: usize, seed: u64) -> Command<'_> {
+    let earlier = FakeSuite { has_changed: false, ..suite.clone() };
+    let first = || Command::new(&earlier, workers, ALONE, History::default()).run(limit(suite, workers, seed / 23));
+    let history = suite.has_history.then(|| first().planner.ledger().summary().history);
+    Command::new(suite, workers, ALONE, history.unwrap_or_default())
+}
+
 fn stopped(suite: &FakeSuite, workers: usize, seed: u64) -> Command<'_> {
-    let length = Command::new(suite, workers, ALONE).run(u64::MAX).now;
-    Command::new(suite, workers, ALONE).run(length * (seed % 23) / 22)
+    command(suite, workers, seed).run(limit(suite, workers, seed))
 }
 
 fn has(findings: &[CallFinding], finding: &CallFinding) -> bool {
@@ -43,11 +55,15 @@ fn is_explained(suite: &FakeSuite, finding: &CallFinding) -> bool {
 #[test]
 fn more_time_loses_no_attempt_and_no_violation() {
     for (seed, suite, workers) in suites() {
-        let (mut command, mut before) = (Command::new(&suite, workers, ALONE), CallResults::default());
+        let (mut command, mut before) = (command(&suite, workers, seed), CallResults::default());
         // The planner does not know the limit, so each instant is the end of a shorter command.
         while command.step(u64::MAX) {
             let now = results(&command);
             let (earlier, later) = (CallCounts::of(&before), CallCounts::of(&now));
+            // The complete search takes the place of a reduced walk.
+            if suite.has_history && command.planner.is_complete() {
+                continue;
+            }
             assert!(later.attempts >= earlier.attempts && later.tried_routes >= earlier.tried_routes, "seed {seed}");
             for finding in &before.findings {
                 assert!(has(&now.findings, finding) || is_explained(&suite, finding), "seed {seed}: {finding:?}");
@@ -56,6 +72,24 @@ fn more_time_loses_no_attempt_and_no_violation() {
         }
         assert!(command.planner.is_done(), "seed {seed}: work is left that no worker gets");
     }
+}
+
+#[test]
+fn a_repeated_command_never_judges_fewer_routes() {
+    let mut reduced_walks = 0;
+    for (seed, suite, workers) in suites() {
+        let (limit, mut history, mut before) = (limit(&suite, workers, seed), History::default(), [0, 0]);
+        for divisor in [1, 1, 3, 1] {
+            let summary = Command::new(&suite, workers, ALONE, history).run(limit / divisor).planner.ledger().summary();
+            let count =
+                |counts: fn(&WriteRoute) -> bool| summary.results.write_routes.iter().filter(|it| counts(it)).count();
+            let now = [count(|it| it.not_judged.is_none()), count(WriteRoute::is_at_least_partly_judged)];
+            assert!(now[0] >= before[0] && now[1] >= before[1], "seed {seed}: {before:?}, then {now:?}");
+            reduced_walks += summary.results.left_out_tests.min(1);
+            (history, before) = (summary.history, now);
+        }
+    }
+    assert!(reduced_walks > 100);
 }
 
 #[test]
@@ -84,10 +118,14 @@ fn each_finding_is_announced_and_then_confirmed_dismissed_or_left_unconfirmed() 
 }
 
 #[test]
-fn a_complete_search_finds_all_with_any_number_of_workers_and_shards() {
+fn a_complete_search_finds_all_with_any_history_and_any_number_of_workers_and_shards() {
     for (seed, suite, workers) in suites() {
-        let complete = |workers, shard| results(&Command::new(&suite, workers, shard).run(u64::MAX));
+        let complete =
+            |workers, shard| results(&Command::new(&suite, workers, shard, History::default()).run(u64::MAX));
         let alone = complete(1, ALONE);
+        let identities = |all| BTreeSet::from_iter(<[CallFinding]>::iter(all).map(CallFinding::identity));
+        let repeated = results(&command(&suite, workers, seed).run(u64::MAX));
+        assert_eq!(identities(&repeated.findings), identities(&alone.findings), "seed {seed}");
         assert_eq!(complete(workers + 1, ALONE).findings, alone.findings, "seed {seed}");
         let (shards, mut merged) = (2 + seed % 3, None);
         assert!((0..shards).all(|shard| merge(&mut merged, Some(complete(workers, (shard, shards))))), "seed {seed}");
@@ -100,7 +138,6 @@ fn a_complete_search_finds_all_with_any_number_of_workers_and_shards() {
             _ => true,
         };
         let planted: Vec<CallFinding> = suite.attempts.iter().filter(is_found).map(|it| it.finding(0)).collect();
-        let identities = |all| BTreeSet::from_iter(<[CallFinding]>::iter(all).map(CallFinding::identity));
         assert_eq!(identities(&alone.findings), identities(&planted), "seed {seed}");
         let is_aborted = suite.attempts.iter().any(|it| it.truth == Truth::Aborted);
         assert!((alone.unconfirmed.is_empty() || is_aborted) && CallCounts::of(&alone).last_pass == 0, "seed {seed}");
@@ -113,10 +150,7 @@ fn an_interrupt_gives_a_verdict_that_counts_as_the_progress_does() {
         let command = stopped(&suite, workers, seed);
         let (results, progress) = (results(&command), command.planner.ledger().progress());
         let counts = CallCounts::of(&results);
-        let made: BTreeSet<u64> =
-            command.planner.ledger().traces().iter().filter(|it| it.1.is_tried).map(|it| it.0).collect();
-        let pairs = made.iter().filter(|&&id| suite.attempts[id as usize].kind.is_pair()).count() as u64;
-        assert_eq!((progress.made + pairs, counts.pairs - counts.pairs_left), (counts.attempts, pairs), "seed {seed}");
+        assert_eq!(progress.made + counts.pairs - counts.pairs_left, counts.attempts, "seed {seed}");
         assert_eq!(progress.planned - progress.made, counts.missing, "seed {seed}");
         assert_eq!(progress.is_recording, !results.has_reference, "seed {seed}");
         let incomplete = Incomplete::of(&results, [progress.made, progress.planned, progress.left], Duration::ZERO);
@@ -136,19 +170,14 @@ fn example(requests: usize, truth: Truth) -> FakeSuite {
         kind: [Kind::First, Kind::Further, Kind::Pair][id as usize % 3],
         is_early: true,
         is_in_whole: true,
-        urgency: Urgency::Untried,
         truth: if id == 0 { truth } else { Truth::Nothing },
         seconds: 1,
     };
-    FakeSuite {
-        tests: vec![(1, requests); 3],
-        failing_test: None,
-        attempts: (0..6).map(attempt).collect(),
-        seconds_of_seed: 1,
-    }
+    let (tests, attempts) = (vec![(1, requests); 3], (0..6).map(attempt).collect());
+    FakeSuite { tests, attempts, seconds_of_seed: 1, ..FakeSuite::default() }
 }
 
-/// The first work of one worker.
+/// The first work of one worker. An earlier command has had two seconds.
 fn order(suite: &FakeSuite, count: usize) -> String {
     let name = |work: &(Option<u64>, Option<Check>)| match *work {
         (None, _) => "walk".to_owned(),
@@ -156,7 +185,9 @@ fn order(suite: &FakeSuite, count: usize) -> String {
         (Some(id), Some(Check::Screen)) => id.to_string(),
         (Some(id), Some(check)) => format!("{check:?}{id}"),
     };
-    Vec::from_iter(Command::new(suite, 1, ALONE).run(u64::MAX).order.iter().take(count).map(name)).join(" ")
+    let earlier = Command::new(suite, 1, ALONE, History::default()).run(if suite.has_history { 2 } else { 0 });
+    let command = Command::new(suite, 1, ALONE, earlier.planner.ledger().summary().history);
+    Vec::from_iter(command.run(u64::MAX).order.iter().take(count).map(name)).join(" ")
 }
 
 #[test]
@@ -184,7 +215,5 @@ fn a_failing_test_calls_for_a_seed_at_once() {
 
 #[test]
 fn a_first_attempt_that_an_earlier_command_has_made_gives_way_to_one_untried_attempt() {
-    let mut suite = example(1, Truth::Nothing);
-    suite.attempts[0].urgency = Urgency::Tried(1);
-    assert_eq!(order(&suite, 4), "walk 1 walk 3");
+    assert_eq!(order(&FakeSuite { has_history: true, ..example(1, Truth::Nothing) }, 4), "walk 1 walk 3");
 }
