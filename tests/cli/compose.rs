@@ -40,6 +40,7 @@ pub(crate) mod stories;
 mod suite_results;
 mod suite_setups;
 mod sweeps;
+mod team_gate;
 mod templates;
 mod tests;
 mod timing;

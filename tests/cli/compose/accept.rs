@@ -75,7 +75,8 @@ fn shards_give_the_findings_of_one_run_which_can_then_be_accepted() {
     lab.write(".seedstorm-accept", "# ours\nlost_work PUT /flag\n");
     assert_has(&expect(&lab, 1, "merge 1.json 2.json").out, &[".seedstorm-accept:2", "no longer occurs"]);
     expect(&lab, 0, "merge 1.json 2.json --accept-all");
-    assert_eq!(lab.read(".seedstorm-accept"), "# ours\nfalse_success PUT /flag\n");
+    let written = "# ours\n# Each entry below accepts only the rule that it names.\nfalse_success PUT /flag\n";
+    assert_eq!(lab.read(".seedstorm-accept"), written);
     assert_has(&expect(&lab, 5, "merge 1.json").out, &["a shard's results are missing"]);
     let said = expect(&lab, 0, "test --faults calls --recheck-every 0 --fail-fast");
     assert_has(&said.out, &["1 accepted finding", "2 of 2 injection points tried"]);

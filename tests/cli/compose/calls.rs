@@ -19,6 +19,7 @@ const FILES: &[(&str, &str)] = &[
     ("parallel.py", include_str!("calls/parallel.py")),
     ("races.py", include_str!("calls/races.py")),
     ("sql_races.py", include_str!("calls/sql_races.py")),
+    ("sql_gate.py", include_str!("calls/sql_gate.py")),
     ("push.py", include_str!("calls/push.py")),
 ];
 

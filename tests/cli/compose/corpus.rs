@@ -47,7 +47,7 @@ fn a_fault_on_the_clock_follows_a_test_that_starts_after_the_stored_period() {
 #[test]
 fn only_the_stored_failure_counts_even_if_its_command_has_changed() {
     let lab = project(IDLE, &[("test", "exit 3"), ("kept/a.json", &case_of_0_4(&[]).to_string())]);
-    assert_has(&expect(&lab, 0, "test --corpus kept --corpus-only").out, &["16 failed in another way", "1 stale"]);
+    assert_has(&expect(&lab, 5, "test --corpus kept --corpus-only").out, &["16 failed in another way", "VACUOUS"]);
     lab.write("test", "exit 1");
     lab.write("compose.yaml", &IDLE.replace("sh test", "sh test more"));
     assert_has(&expect(&lab, 1, "gate --corpus kept").out, &["test: sh test more", "run kept/a.json"]);
@@ -59,6 +59,7 @@ fn a_case_whose_anchor_is_gone_is_stale_in_every_output() {
     let lab = project(IDLE, &[("test", "true"), ("kept/a.json", &case)]);
     let said = expect(&lab, 0, "gate --corpus kept --results r.json");
     assert_has(&said.out, &["kill-1 waits for `line <compacting>`", "the faults struck in 0", "failed, 1 stale"]);
+    assert_has(&said.out, &["warning no case of the corpus tests anything"]);
     assert_eq!(lab.json("r.json")["corpus"][0]["now"]["state"], "stale");
     let github = [("GITHUB_ACTIONS", "true"), ("GITHUB_STEP_SUMMARY", "summary.md")];
     let merged = expect_with(&lab, &github, 0, "merge r.json --junit r.xml --report r.html");

@@ -1,5 +1,5 @@
 use crate::rules::judge;
-use crate::tests::{Case, check, edit};
+use crate::tests::{Case, check, check_script, edit};
 
 const PRICE: &str = "
     test a
@@ -292,4 +292,16 @@ fn a_mock_in_a_local_server_may_count_a_retry() {
     let broken = "test a; PUT /price -> 200 [local]; server>db UPDATE prices [broken]; fail a: called twice [mock]";
     check(usual, broken, FOUND);
     check(usual, &edit(broken, "; fail", "; server>db UPDATE prices; fail"), "");
+}
+
+#[test]
+fn a_missing_write_is_a_violation_if_a_get_shows_it_in_a_stable_value() {
+    let (usual, lost) = ("PUT /a -> 200; api>db UPDATE t", "PUT /a -> 200; api>db UPDATE t [broken]");
+    let with_late = |late| ["| _ n=0", "200 | _ n=1", "200 200 | _ n=1", late];
+    let stable = with_late("200 | _ n=1");
+    check_script([usual, lost], &stable, "200 | _ n=0", "false_success");
+    check_script([usual, lost], &stable, "200 | _ n=1", "");
+    check_script([usual, lost], &with_late("200 | _ n=2"), "200 | _ n=0", "");
+    check_script([usual, &format!("{lost}; api>db UPDATE t")], &stable, "200 | _ n=0", "");
+    check_script([usual, &format!("{lost}; api>db INSERT INTO failures")], &stable, "200 | _ n=0", "");
 }
