@@ -20,18 +20,12 @@ const MAX_MEMBERS: usize = 500;
 /// The members of a body that are not empty, each as a hash of its path and of the kind of its value, with their
 /// numbers. All items of a list have the same path.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(from = "BTreeMap<u32, u32>", into = "BTreeMap<u32, u32>")]
+#[serde(transparent)]
 pub struct Form(Arc<BTreeMap<u32, u32>>);
 
 impl From<BTreeMap<u32, u32>> for Form {
     fn from(members: BTreeMap<u32, u32>) -> Self {
         Self(Arc::new(members))
-    }
-}
-
-impl From<Form> for BTreeMap<u32, u32> {
-    fn from(form: Form) -> Self {
-        Arc::unwrap_or_clone(form.0)
     }
 }
 

@@ -165,6 +165,12 @@ impl Operation {
     }
 }
 
+impl Request {
+    pub(crate) fn complete(id: u64, range: Range<u64>, operation: Operation) -> Self {
+        Self { id, range, is_complete: true, operations: vec![operation], ..Self::default() }
+    }
+}
+
 impl Response {
     /// Whether it reports an error. In HTTP, only the status codes from 500 count.
     #[must_use]

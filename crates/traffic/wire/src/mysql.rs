@@ -206,14 +206,7 @@ impl Mysql {
             }
         };
         if let Some(operation) = operation {
-            let operations = vec![operation];
-            found.push(Message::Request(Request {
-                id: self.next_id,
-                range,
-                is_complete: true,
-                operations,
-                ..Request::default()
-            }));
+            found.push(Message::Request(Request::complete(self.next_id, range, operation)));
             self.next_id += 1;
         }
         if self.pending.len() > MAX_PENDING { Err(TooLarge) } else { Ok(length) }

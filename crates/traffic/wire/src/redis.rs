@@ -130,7 +130,7 @@ impl Redis {
         if self.pending.len() > MAX_PENDING {
             return Err(TooLarge);
         }
-        Ok(Request { id, range: item.range, is_complete: true, operations: vec![operation], ..Request::default() })
+        Ok(Request::complete(id, item.range, operation))
     }
 
     /// Removes and returns the command that this reply answers, unless the server has sent it on its own.

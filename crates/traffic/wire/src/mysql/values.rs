@@ -68,19 +68,15 @@ impl Type {
 
     /// Takes a value of the text protocol. Strings and decimals have the same form in the binary protocol.
     fn text(self, input: &mut &[u8]) -> Result<Value> {
-        if let Some(rest) = input.strip_prefix(&[NULL_IN_TEXT]) {
-            *input = rest;
-            return Ok(Value::Null);
-        }
-        let (code, length) = (self.code.ok_or(Malformed)?, integer(input)?);
-        Ok(sized_value(input, length, |bytes| match code {
+        let code = self.code.ok_or(Malformed)?;
+        string_or_null(input, |bytes| match code {
             TINY | SHORT | LONG | LONGLONG | INT24 | YEAR => Value::integer(bytes),
             FLOAT | DOUBLE | DECIMAL | NEWDECIMAL => Value::decimal(bytes),
             TIMESTAMP | DATE | TIME | DATETIME | JSON => Value::string(bytes),
             VARCHAR | JSON..=STRING if self.is_binary_string => Value::bytes(bytes),
             VARCHAR | JSON..=STRING => Value::string(bytes),
             _ => Value::Unknown(prefix(bytes)),
-        }))
+        })
     }
 
     fn binary(self, input: &mut &[u8]) -> Result<Value> {
@@ -115,6 +111,15 @@ pub(super) fn integer(input: &mut &[u8]) -> Result<u64> {
     }
 }
 
+/// Takes a length-encoded string, or the byte that stands for `NULL`.
+fn string_or_null(input: &mut &[u8], decode: impl FnOnce(&[u8]) -> Value) -> Result<Value> {
+    if let Some(rest) = input.strip_prefix(&[NULL_IN_TEXT]) {
+        *input = rest;
+        return Ok(Value::Null);
+    }
+    integer(input).map(|length| sized_value(input, length, decode))
+}
+
 /// Takes a binary date or time. The sender leaves out the fields at the end that are zero.
 fn temporal(code: u8, input: &mut &[u8]) -> Result<String> {
     let length = integer(input)? as usize;
@@ -132,14 +137,7 @@ fn temporal(code: u8, input: &mut &[u8]) -> Result<String> {
 
 /// As [`text_row`], but texts are not shortened.
 pub(super) fn whole_row(mut row: &[u8], types: &[Type]) -> Vec<Value> {
-    let next = |_| match row.strip_prefix(&[NULL_IN_TEXT]) {
-        Some(rest) => {
-            row = rest;
-            Some(Value::Null)
-        }
-        None => integer(&mut row).ok().map(|length| sized_value(&mut row, length, Value::whole)),
-    };
-    types.iter().take(MAX_VALUES).map_while(next).collect()
+    types.iter().take(MAX_VALUES).map_while(|_| string_or_null(&mut row, Value::whole).ok()).collect()
 }
 
 pub(super) fn text_row(mut row: &[u8], types: &[Type]) -> Vec<Value> {
