@@ -31,7 +31,8 @@ pub fn with_credentials<'a>(
     let mut run = runner.start(&scenario, FaultPlan { timeline: Vec::new(), ..plan.clone() }, false)?;
     run.driver().downcast_mut().map(Lifecycle::record_reference);
     let is_there = |driver: &dyn Any| {
-        driver.downcast_ref().and_then(Lifecycle::stepper).is_some_and(|it| withheld.are_in(it.record()))
+        let stepper = driver.downcast_ref().and_then(Lifecycle::stepper);
+        stepper.is_some_and(|it| withheld.iter().all(|request| request.original(it.record()).is_some()))
     };
     run.run_until(&is_there, stop.unwrap_or(&AtomicBool::new(false)))?;
     if let Some(stepper) = run.driver().downcast_ref().and_then(Lifecycle::stepper) {

@@ -16,7 +16,8 @@ impl Request {
     }
 
     /// The request of the tests that it comes from, if that has been recorded.
-    fn original<'a>(&self, record: &'a Record) -> Option<&'a Self> {
+    #[must_use]
+    pub fn original<'a>(&self, record: &'a Record) -> Option<&'a Self> {
         let mut texts = record.steps.iter().rev().filter_map(|step| step.text.as_deref());
         texts.find(|text| text.recorded == self.recorded && text.route == self.route)
     }
@@ -39,8 +40,8 @@ impl Experiment {
 
     /// Its requests that have placeholders.
     #[must_use]
-    pub fn withheld(&self) -> Withheld {
-        Withheld(self.clone().other_requests().filter(|it| it.is_withheld()).map(|it| it.clone()).collect())
+    pub fn withheld(&self) -> Vec<Request> {
+        self.clone().other_requests().filter(|it| it.is_withheld()).map(|it| it.clone()).collect()
     }
 
     /// Replaces the placeholders, as far as this record has their requests.
@@ -56,23 +57,6 @@ impl Experiment {
                 *request = Request { line, ..original.clone() }.with_preconditions_of(&own);
             }
         }
-    }
-}
-
-/// Stored requests that have placeholders.
-pub struct Withheld(Vec<Request>);
-
-impl Withheld {
-    /// Whether there are none.
-    #[must_use]
-    pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-
-    /// Whether a run without faults has recorded all of them.
-    #[must_use]
-    pub fn are_in(&self, record: &Record) -> bool {
-        self.0.iter().all(|request| request.original(record).is_some())
     }
 }
 
@@ -102,7 +86,8 @@ mod tests {
         stored.withhold_credentials(&reference);
         let text = serde_json::to_string(&stored).unwrap();
         assert!(["Path0", "Query1", "Header2", "Body3"].iter().all(|it| !text.contains(it)), "{text}");
-        assert!(stored.withheld().are_in(&reference) && !stored.withheld().are_in(&record("PUT /a/# -> 200")));
+        let are_in = |record: &Record| stored.withheld().iter().all(|it| it.original(record).is_some());
+        assert!(are_in(&reference) && !are_in(&record("PUT /a/# -> 200")));
         stored.restore_credentials(&reference);
         assert!(stored == sent && sent.withheld().is_empty());
     }
