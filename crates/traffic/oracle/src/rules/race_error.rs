@@ -28,13 +28,8 @@ pub(super) fn check(run: Comparison<'_>) -> Option<Objection> {
         Some(SqlError::Other) => "another error of the database",
         None => "no error of the database",
     };
-    let other = run
-        .experiment
-        .script()?
-        .sends
-        .iter()
-        .find_map(|it| it.other.as_ref())
-        .map_or(&run.experiment.route, |it| &it.route);
+    // If a request races with itself, the last route is its own.
+    let other = run.experiment.routes().pop()?;
     let after =
         if sql_error.is_some() { format!("after {error}") } else { "without an error of the database".to_owned() };
     let summary = format!("{answer} {after}, when another request runs at the same time");

@@ -157,20 +157,12 @@ impl Stepper {
         }
         let is_next_due = experiment.fault == Injection::RepeatedOutage && self.is_struck;
         let is_over = is_next_due || experiment.is_brief() && self.comparison().is_some_and(has_left_nothing);
-        let settle = if experiment.usual.has_background_work && !is_over && !experiment.usual.is_local {
-            self.settle
-        } else {
-            QUIET
-        };
+        let awaits_work = experiment.usual.has_background_work && !is_over && !experiment.usual.is_local;
         let settle = match self.stage {
-            Stage::Struck(copies) if experiment.followed_by.is_some() => {
-                if copies == 0 {
-                    QUIET
-                } else {
-                    CATCH_UP
-                }
-            }
-            _ => settle,
+            Stage::Struck(0) if experiment.followed_by.is_some() => QUIET,
+            Stage::Struck(_) if experiment.followed_by.is_some() => CATCH_UP,
+            _ if awaits_work => self.settle,
+            _ => QUIET,
         };
         self.stage.freezes_tests().then(|| proxy.outage_ends(self.now).unwrap_or(self.now) + settle)
     }
