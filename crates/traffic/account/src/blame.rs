@@ -211,8 +211,7 @@ impl<'a> Comparison<'a> {
                 }
             }
         }
-        let mut order: Vec<(usize, usize)> = all.iter().map(|suspect| suspect.weight).zip(0..).collect();
-        order.sort_unstable();
-        order.into_iter().rev().map(|(_, place)| all[place].clone()).collect()
+        all.sort_by_cached_key(|suspect| suspect.weight);
+        all.into_iter().rev().collect()
     }
 }

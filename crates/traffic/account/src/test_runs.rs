@@ -31,9 +31,8 @@ impl TestRuns {
             let (is_exact, began) = (began.is_some(), began.unwrap_or(command_began));
             all.push(TestRun { name, node, began, ended, is_exact, has_failed, place });
         }
-        let mut order: Vec<(usize, usize)> = all.iter().map(|test| test.began.0 as usize).zip(0..).collect();
-        order.sort_unstable();
-        order.into_iter().map(|(_, index)| all[index].clone()).collect()
+        all.sort_by_cached_key(|test| test.began.0 as usize);
+        all
     }
 }
 

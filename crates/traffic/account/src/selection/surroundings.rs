@@ -66,15 +66,14 @@ impl Selection<'_> {
     /// Adds the operations that the evidence names, and the mentions of the words that are nearest to a blamed fault.
     pub(super) fn add_subject(&mut self) {
         let (of, entries) = (self.of, self.entries);
-        let (operation, words) = (of.violation.evidence.get("operation"), Vec::from_iter(&of.mentions));
+        let (operation, mut words) = (of.violation.evidence.get("operation"), Vec::from_iter(&of.mentions));
         let remoteness = |&(&word, all): &(&&str, &Vec<usize>)| {
             let faults = self.blamed.iter().map(|fault| &entries[fault.index]);
             let nearest = faults.flat_map(|fault| all.iter().map(|&it| distance(fault, &entries[it]).0)).min();
             if operation == Some(word) { 0 } else { 1 + nearest.unwrap_or(0) as usize }
         };
-        let mut order: Vec<(usize, usize)> = words.iter().map(remoteness).zip(0..).collect();
-        order.sort_unstable();
-        for (place, (word, all)) in order.into_iter().take(3).map(|(_, it)| words[it]).enumerate() {
+        words.sort_by_cached_key(remoteness);
+        for (place, (word, all)) in words.into_iter().take(3).enumerate() {
             // An operation says the same as its requests, and a single digit can be anything.
             let has_request = all.iter().any(|&index| entries[index].kind == Kind::Request);
             let first =
