@@ -52,9 +52,7 @@ fn xml_has_failures_errors_and_skips() {
 #[test]
 fn hooks_replace_only_the_output_of_their_language() {
     let mut reader = reader_of(concat!(include_str!("output/unittest.txt"), "--- PASS: TestA (0.00s)\nok  \tshop\n"));
-    for event in ["start\ta", "failed\ta\tno", "retry\ta", "passed\ta", "start\tb"] {
-        reader.read_hook(HookReport::parse(format!("seedstorm-test\t1\tpython\t{event}\n").as_bytes()).unwrap(), 0);
-    }
+    send(&mut reader, &["start\ta\n", "failed\ta\tno\n", "retry\ta\n", "passed\ta\n", "start\tb\n"], 0);
     assert_eq!(listed(reader), "Passed shop.TestA\nPassed a\nUnfinished b\n");
 }
 

@@ -26,7 +26,7 @@ fn faults(run: &str) -> Vec<Injection> {
 }
 
 /// The steps and the calls at which this fault is tried.
-fn places(run: &str, fault: Injection) -> Vec<String> {
+pub(super) fn places(run: &str, fault: Injection) -> Vec<String> {
     let attempts = all_attempts(&reference(run));
     attempts.iter().filter(|it| it.fault == fault).map(|it| format!("{}: {}", it.step, it.call.call.shape)).collect()
 }

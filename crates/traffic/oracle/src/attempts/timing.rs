@@ -98,30 +98,26 @@ mod tests {
     use seedstorm_base::time::Span;
 
     use crate::attempts::attempts;
-    use crate::results::Injection::{self, Delay, LateReplica, Terminate};
+    use crate::attempts::tests::places;
+    use crate::results::Injection::{Delay, LateReplica, Terminate};
     use crate::tests::{Plain, reference};
-
-    fn calls(run: &str, fault: Injection) -> Vec<String> {
-        let all = attempts(&reference(run), &Plain).0;
-        all.iter().filter(|it| it.fault == fault).map(|it| it.call.call.shape.to_string()).collect()
-    }
 
     #[test]
     fn a_commit_is_slow_only_if_another_service_has_heard_of_the_change() {
         let (insert, push) = ("api>db INSERT INTO a [uncommitted]", "api>redis LPUSH jobs");
         assert_eq!(
-            calls(&format!("POST /a -> 201; {insert}; {push}; api>db COMMIT; api>db UPDATE b"), Delay),
-            ["COMMIT"]
+            places(&format!("POST /a -> 201; {insert}; {push}; api>db COMMIT; api>db UPDATE b"), Delay),
+            ["0: COMMIT"]
         );
-        assert_eq!(calls(&format!("POST /a -> 201; {insert}; api>db COMMIT; {push}"), Delay), [""; 0]);
+        assert_eq!(places(&format!("POST /a -> 201; {insert}; api>db COMMIT; {push}"), Delay), [""; 0]);
     }
 
     #[test]
     fn a_replica_is_late_once_for_a_route_that_is_read_back() {
         let change = "PUT /a -> 200; api>db UPDATE a; api>db UPDATE b";
-        assert_eq!(calls(&format!("replica copy>db; {change}; GET /a -> 200"), LateReplica), ["UPDATE a"]);
-        assert_eq!(calls(&format!("replica copy>db; {change}"), LateReplica), [""; 0]);
-        assert_eq!(calls(&format!("{change}; GET /a -> 200"), LateReplica), [""; 0]);
+        assert_eq!(places(&format!("replica copy>db; {change}; GET /a -> 200"), LateReplica), ["0: UPDATE a"]);
+        assert_eq!(places(&format!("replica copy>db; {change}"), LateReplica), [""; 0]);
+        assert_eq!(places(&format!("{change}; GET /a -> 200"), LateReplica), [""; 0]);
     }
 
     #[test]
@@ -132,6 +128,6 @@ mod tests {
         let stops = all.iter().filter(|it| it.fault == Terminate).map(|it| (&*it.call.call.shape, it.signal));
         assert_eq!(Vec::from_iter(stops), [("SELECT FROM a", Some((Span::secs(1), None)))]);
         let early = "POST /a -> 202; worker>redis BRPOP jobs [early]; wait 2s; worker>db UPDATE a [background]";
-        assert_eq!(calls(early, Terminate), ["BRPOP jobs"]);
+        assert_eq!(places(early, Terminate), ["0: BRPOP jobs"]);
     }
 }

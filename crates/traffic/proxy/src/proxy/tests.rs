@@ -37,7 +37,7 @@ struct Network {
 }
 
 /// Runs a test under several orders of segments.
-fn on_each_network(test: fn(&mut Network)) {
+fn on_each_network(test: impl Fn(&mut Network)) {
     for random in 0..20 {
         let mut machines = [TEST, API, DB].map(|node| Sockets::new(node, 3));
         for machine in &mut machines {
@@ -123,8 +123,8 @@ impl Network {
         [self.connect(from, to), self.accept(to).unwrap()]
     }
 
-    fn write(&mut self, (node, fd): Socket, text: &str) {
-        let mut rest = text.as_bytes();
+    fn write(&mut self, (node, fd): Socket, data: impl AsRef<[u8]>) {
+        let mut rest = data.as_ref();
         while !rest.is_empty() {
             rest = &rest[self.machines[node.index()].write(fd, rest).unwrap()..];
             self.wait(5);
@@ -151,6 +151,12 @@ impl Network {
     fn close(&mut self, (node, fd): Socket) {
         self.machines[node.index()].close(fd).unwrap();
         self.wait(2);
+    }
+
+    #[track_caller]
+    fn close_both(&mut self, pair: [Socket; 2]) {
+        pair.into_iter().for_each(|it| self.close(it));
+        self.assert_all_forgotten();
     }
 
     /// The new notices, with the numbers of their calls.

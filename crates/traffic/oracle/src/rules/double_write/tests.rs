@@ -13,17 +13,17 @@ fn retried_order(first: &str, second: &str) -> String {
 
 const INSERT: &str = "shop>db INSERT INTO orders";
 const INSERT_AND_UPDATE: &str = "shop>db INSERT INTO orders; shop>db UPDATE stock";
+const FINDING: &str = "
+    double_write
+    | one request takes effect twice
+    | fault: a reply from shop to api is lost, at POST /orders
+    | answer: 201, as without the fault
+    | repeated: INSERT INTO orders, by shop";
 
 #[test]
 fn a_retry_repeats_all_writes_of_a_service() {
-    let expected = "
-        double_write
-        | one request takes effect twice
-        | fault: a reply from shop to api is lost, at POST /orders
-        | answer: 201, as without the fault
-        | repeated: INSERT INTO orders, by shop
-        | repeated: UPDATE stock, by shop";
-    check(&order(INSERT_AND_UPDATE), &retried_order(INSERT_AND_UPDATE, INSERT_AND_UPDATE), expected);
+    let expected = format!("{FINDING}\n | repeated: UPDATE stock, by shop");
+    check(&order(INSERT_AND_UPDATE), &retried_order(INSERT_AND_UPDATE, INSERT_AND_UPDATE), &expected);
 }
 
 #[test]
@@ -47,13 +47,7 @@ fn each_service_is_checked_separately() {
 #[test]
 fn the_first_service_with_repeated_writes_is_reported() {
     let writes = format!("{INSERT}; mailer>db INSERT INTO mails");
-    let expected = "
-        double_write
-        | one request takes effect twice
-        | fault: a reply from shop to api is lost, at POST /orders
-        | answer: 201, as without the fault
-        | repeated: INSERT INTO orders, by shop";
-    check(&order(&writes), &retried_order(&writes, &writes), expected);
+    check(&order(&writes), &retried_order(&writes, &writes), FINDING);
 }
 
 #[test]
@@ -103,6 +97,11 @@ mod pushes {
         POST /jobs -> 202
           api>redis LPUSH jobs -> ok [broken]
           api>redis LPUSH jobs [resent]";
+    const LOST_REPLY: &str = "
+        double_write
+        | one request takes effect twice
+        | fault: a reply from redis to api is lost, at LPUSH jobs
+        | answer: 202, as without the fault";
     const ADD: &str = "worker>db UPDATE sums SET total = total + ? [background]";
     const MARK: &str = "worker>db UPDATE jobs SET done = ? [background]";
 
@@ -114,13 +113,8 @@ mod pushes {
 
     #[test]
     fn a_client_sends_an_executed_push_again() {
-        let expected = "
-            double_write
-            | one request takes effect twice
-            | fault: a reply from redis to api is lost, at LPUSH jobs
-            | answer: 202, as without the fault
-            | resent: LPUSH jobs, with the same value, although it had been executed";
-        check(JOB, RESENT_JOB, expected);
+        let resent = "| resent: LPUSH jobs, with the same value, although it had been executed";
+        check(JOB, RESENT_JOB, &format!("{LOST_REPLY}\n {resent}"));
     }
 
     #[test]
@@ -144,13 +138,7 @@ mod pushes {
     #[test]
     fn repeated_statements_are_the_better_evidence() {
         let insert = "worker>db INSERT INTO mails [background]";
-        let expected = "
-            double_write
-            | one request takes effect twice
-            | fault: a reply from redis to api is lost, at LPUSH jobs
-            | answer: 202, as without the fault
-            | repeated: INSERT INTO mails, by worker";
-        check_consumer(insert, insert, expected);
+        check_consumer(insert, insert, &format!("{LOST_REPLY}\n | repeated: INSERT INTO mails, by worker"));
     }
 
     #[test]

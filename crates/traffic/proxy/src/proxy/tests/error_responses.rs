@@ -1,6 +1,7 @@
 use seedstorm_model::fault::request::RequestAction::{Error, ErrorAfter, LostReply};
 use seedstorm_model::fault::request::RequestFault;
 
+use super::faults::with_fault;
 use super::*;
 
 const HEAD: &str = "HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/json\r\nContent-Length: 33\r\n\
@@ -10,23 +11,13 @@ fn whole_error() -> String {
     format!(r#"{HEAD}{{"error":"injected by seedstorm"}}<end>"#)
 }
 
-impl Network {
-    #[track_caller]
-    fn close_both(&mut self, pair: [Socket; 2]) {
-        pair.into_iter().for_each(|it| self.close(it));
-        self.assert_all_forgotten();
-    }
-}
-
 #[test]
 fn the_server_gets_no_byte_of_a_large_request_on_a_reused_connection() {
-    on_each_network(|net| {
-        net.add(RequestFault { nth: 2, ..RequestFault::new(Error, "*") });
-        let [client, server] = net.pair(API, DB);
+    with_fault(RequestFault { nth: 2, ..RequestFault::new(Error, "*") }, |net, [client, server]| {
         net.write(client, POST);
         net.write(server, CREATED);
         assert_eq!([client, server].map(|it| net.read(it)), [CREATED, POST]);
-        net.write(client, &format!("PUT /a HTTP/1.1\r\nContent-Length: 90001\r\n\r\n{}", "x".repeat(90_000)));
+        net.write(client, format!("PUT /a HTTP/1.1\r\nContent-Length: 90001\r\n\r\n{}", "x".repeat(90_000)));
         assert_eq!(net.read(client), "");
         net.write(client, "x");
         assert_eq!([client, server].map(|it| net.read(it)), [&whole_error(), "<end>"]);
@@ -37,12 +28,10 @@ fn the_server_gets_no_byte_of_a_large_request_on_a_reused_connection() {
 
 #[test]
 fn a_long_response_is_replaced_and_a_pipelined_request_is_dropped() {
-    on_each_network(|net| {
-        net.add(RequestFault::new(ErrorAfter, "POST /orders"));
-        let [client, server] = net.pair(API, DB);
-        net.write(client, &POST.repeat(2));
+    with_fault(RequestFault::new(ErrorAfter, "POST /orders"), |net, [client, server]| {
+        net.write(client, POST.repeat(2));
         assert_eq!([client, server].map(|it| net.read(it)), ["", POST]);
-        net.write(server, &format!("HTTP/1.1 200 OK\r\nContent-Length: 90000\r\n\r\n{}", "x".repeat(90_000)));
+        net.write(server, format!("HTTP/1.1 200 OK\r\nContent-Length: 90000\r\n\r\n{}", "x".repeat(90_000)));
         assert_eq!([client, server].map(|it| net.read(it)), [&whole_error(), "<end>"]);
         net.close_both([client, server]);
     });
@@ -71,9 +60,7 @@ fn a_client_that_expects_it_is_told_to_continue() {
 
 #[test]
 fn a_server_with_half_a_head_is_reset_and_head_gets_no_body() {
-    on_each_network(|net| {
-        net.add(RequestFault::new(Error, "*"));
-        let [client, server] = net.pair(API, DB);
+    with_fault(RequestFault::new(Error, "*"), |net, [client, server]| {
         net.write(client, "HEAD /a HTTP/1.0\r\n");
         net.write(client, "\r\n");
         assert_eq!([client, server].map(|it| net.read(it)), [&format!("{HEAD}<end>"), "HEAD /a HTTP/1.0\r\n<reset>"]);
@@ -83,9 +70,7 @@ fn a_server_with_half_a_head_is_reset_and_head_gets_no_body() {
 
 #[test]
 fn a_loss_on_the_way_back_delays_the_error() {
-    on_each_network(|net| {
-        net.add(RequestFault::new(Error, "*"));
-        let [client, server] = net.pair(API, DB);
+    with_fault(RequestFault::new(Error, "*"), |net, [client, server]| {
         net.muted = Some(DB);
         net.write(client, POST);
         net.wait(300);
@@ -117,9 +102,7 @@ fn an_endless_response_is_replaced_but_a_missing_one_is_not() {
 
 #[test]
 fn other_protocols_get_no_error() {
-    on_each_network(|net| {
-        net.add(RequestFault::new(Error, "*"));
-        let [client, server] = net.pair(API, DB);
+    with_fault(RequestFault::new(Error, "*"), |net, [client, server]| {
         net.write(client, PUSH);
         assert_eq!((net.read(server), net.changes), (PUSH.to_owned(), 0));
         assert!(net.proxy.faults()[0].has_seen_other_protocol);

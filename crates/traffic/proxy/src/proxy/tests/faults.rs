@@ -17,11 +17,18 @@ impl Network {
     }
 }
 
+/// Runs a test on each network, with this fault and with a connection from the API to the database.
+pub(super) fn with_fault(fault: RequestFault, test: fn(&mut Network, [Socket; 2])) {
+    on_each_network(|net| {
+        net.add(fault.clone());
+        let pair = net.pair(API, DB);
+        test(net, pair);
+    });
+}
+
 #[test]
 fn a_fault_that_does_not_strike_changes_no_segment() {
-    on_each_network(|net| {
-        net.add(RequestFault { nth: 2, ..RequestFault::new(LostReply, "RPUSH") });
-        let [client, server] = net.pair(API, DB);
+    with_fault(RequestFault { nth: 2, ..RequestFault::new(LostReply, "RPUSH") }, |net, [client, server]| {
         for is_armed in [false, true] {
             net.proxy.set_armed(is_armed);
             net.write(client, PUSH);
@@ -77,7 +84,7 @@ fn no_byte_of_a_long_lost_reply_arrives() {
         let [client, server] = net.pair(API, DB);
         net.write(client, "*3\r\n$5\r\nBLPOP\r\n$4\r\njobs\r\n$1\r\n0\r\n");
         net.add(RequestFault::new(LostReply, "BLPOP"));
-        net.write(server, &format!("*2\r\n$4\r\njobs\r\n$90000\r\n{}\r\n", "x".repeat(90_000)));
+        net.write(server, format!("*2\r\n$4\r\njobs\r\n$90000\r\n{}\r\n", "x".repeat(90_000)));
         assert_eq!(net.read(client), "<reset>");
         assert_eq!(net.notices(), "asked 0, struck 0 and 0 idle, lost 0: OK");
         net.assert_all_forgotten();
@@ -86,9 +93,7 @@ fn no_byte_of_a_long_lost_reply_arrives() {
 
 #[test]
 fn silence_is_acknowledged_so_that_tcp_never_gives_up() {
-    on_each_network(|net| {
-        net.add(RequestFault::new(Silence, "POST /orders"));
-        let [client, server] = net.pair(API, DB);
+    with_fault(RequestFault::new(Silence, "POST /orders"), |net, [client, server]| {
         net.write(client, POST);
         net.wait(2_000_000);
         assert_eq!(net.read(client), "");
@@ -100,9 +105,7 @@ fn silence_is_acknowledged_so_that_tcp_never_gives_up() {
 
 #[test]
 fn silence_acknowledges_the_body_that_follows_a_head() {
-    on_each_network(|net| {
-        net.add(RequestFault::new(Silence, "POST /orders"));
-        let [client, server] = net.pair(API, DB);
+    with_fault(RequestFault::new(Silence, "POST /orders"), |net, [client, server]| {
         net.write(client, &POST[..POST.len() - 2]);
         net.write(client, "{}");
         net.wait(2_000_000);
@@ -112,9 +115,7 @@ fn silence_acknowledges_the_body_that_follows_a_head() {
 
 #[test]
 fn an_http_request_is_duplicated_once_it_is_complete() {
-    on_each_network(|net| {
-        net.add(RequestFault::new(Duplicate, "POST /orders"));
-        let [client, server] = net.pair(API, DB);
+    with_fault(RequestFault::new(Duplicate, "POST /orders"), |net, [client, server]| {
         net.write(client, &POST[..POST.len() - 2]);
         net.write(client, "{}");
         let copy = net.accept(DB).unwrap();
@@ -152,9 +153,7 @@ fn a_write_waits_until_the_copy_of_the_request_ends_or_blocks() {
 
 #[test]
 fn bursts_of_an_unknown_protocol_are_calls() {
-    on_each_network(|net| {
-        net.add(RequestFault { nth: 3, ..RequestFault::new(Outage, "data to port 80") });
-        let [client, server] = net.pair(API, DB);
+    with_fault(RequestFault { nth: 3, ..RequestFault::new(Outage, "data to port 80") }, |net, [client, server]| {
         for (socket, text) in [(client, "first, "), (client, "more, "), (server, "fine"), (client, "second")] {
             net.write(socket, text);
         }
@@ -192,10 +191,8 @@ fn delayed_writes_arrive_late_or_when_the_delay_is_stopped() {
 
 #[test]
 fn calls_are_reported_and_matched_without_their_secrets() {
-    on_each_network(|net| {
+    with_fault(RequestFault::new(LostReply, "RPUSH #"), |net, [client, server]| {
         net.proxy.mask_shapes(Vec::new(), |shape| Some(shape.replace("jobs", "#")));
-        net.add(RequestFault::new(LostReply, "RPUSH #"));
-        let [client, server] = net.pair(API, DB);
         net.write(client, PUSH);
         net.write(server, ":1\r\n");
         let notices = format!("{:?}", net.proxy.take_notices());

@@ -239,7 +239,7 @@ fn the_write_of_a_caller_that_has_reset_its_connection_is_reported() {
     on_each_network(|net| {
         net.proxy.begin_stepping(NodeSet::range(0..1));
         let [client, server] = net.pair(API, DB);
-        net.write(client, &PUSH.repeat(2));
+        net.write(client, PUSH.repeat(2));
         net.write(server, ":1\r\n");
         net.close(client);
         net.write(server, ":2\r\n");
