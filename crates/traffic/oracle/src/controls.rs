@@ -11,7 +11,7 @@ use seedstorm_base::time::Span;
 use crate::record::Played;
 use crate::results::Unjudged;
 use crate::rows::{State, are_same, hashed};
-use crate::script::{Cell, Control, Expected, Order, Place, Reading, Request, Script, Send};
+use crate::script::{Cell, Control, Expected, Order, Place, Reading, Request, Script, Send, name_of_answer};
 
 /// How much later a request is sent in order to find the values that depend on the time.
 const SHIFT: Span = Span::ms(1_300);
@@ -203,7 +203,7 @@ impl Script {
     #[must_use]
     pub fn finds_nothing(&self, played: &Played) -> bool {
         let Reading::Answers(reads) = &self.reading else { return false };
-        let status = reads.first().and_then(|read| played.state.status_of(&read.route));
+        let status = reads.first().and_then(|_| played.state.status_of(&name_of_answer(reads, 0)));
         status.is_some_and(|status| ["403", "404", "405", "410"].contains(&status))
     }
 

@@ -104,7 +104,8 @@ pub(crate) fn is_time(column: &str) -> bool {
 
 /// Whether a number in this column is probably an amount. Mappers also store flags and states as numbers.
 pub(crate) fn is_quantity(column: &str) -> bool {
-    let is_flag = has_word(column, "active by can deleted done enabled has is kind level read role type");
+    let is_flag = has_word(column, "active by can deleted done enabled flag has is kind level read role type")
+        || ends_with_word(column, "action event op operation");
     !(is_flag
         || is_state(column)
         || is_reference(column)

@@ -39,6 +39,10 @@ struct Route {
     calls: BTreeSet<u64>,
     /// For each attempt since its calls have changed, the number of the last command that has made it.
     tried: BTreeMap<u64, u32>,
+    /// The pairs that have raced since it last made an unknown call. Before the whole suite is recorded, such a call
+    /// may also come from a further test, and so changes nothing else.
+    #[serde(default)]
+    raced: BTreeSet<u64>,
     /// The attempts that have shown a violation then, and whether that needed their repetition in the last pass.
     failed: BTreeMap<u64, bool>,
     /// Whether it has an attempt that no command has made, or one that has failed.
@@ -245,7 +249,12 @@ impl History {
         self.routes.retain(|hash, _| stays(hash));
         self.judged.retain(|name, _| stays(&content_hash(name)));
         for (&hash, calls) in &seen.routes {
-            self.routes.entry(hash).or_default().calls.extend(calls.iter().map(|(_, hash)| hash));
+            let route = self.routes.entry(hash).or_default();
+            for &(_, call) in calls {
+                if route.calls.insert(call) {
+                    route.raced.clear();
+                }
+            }
         }
         self.tests.add(&seen.tests, is_whole);
         self.knows_all_routes |= is_whole;
@@ -265,7 +274,8 @@ impl History {
             let has_work = work_left.entry(hash).or_default();
             *has_work |= (trace.is_required || trace.is_pair) && !is_tried || route.failed.contains_key(&attempt);
             route.has_work_left = *has_work;
-            pairs_left.extend((trace.is_pair && !is_tried).then_some(hash));
+            route.raced.extend((trace.is_pair && trace.is_tried).then_some(attempt));
+            pairs_left.extend((trace.is_pair && !route.raced.contains(&attempt)).then_some(hash));
             joint.planned_runs += u64::from(trace.is_required && is_whole);
             joint.runs += u64::from(trace.is_required && is_whole && is_tried);
         }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use seedstorm_base::credentials::{self, is_credential};
 use seedstorm_base::rng::content_hash;
+use seedstorm_base::secret_names::is_secret_name;
 use serde_json::Value;
 
 use crate::harmless::is_reference;
@@ -34,8 +35,8 @@ pub(crate) struct Rows {
     pub(crate) by_key: Option<BTreeMap<String, Row>>,
     /// The rows, if they have no key and are not too many.
     pub(crate) unkeyed: Vec<Row>,
-    /// The column of its key that has the name of a secret, if there is one.
-    pub(crate) secret_key: Option<Arc<str>>,
+    /// The columns of its key.
+    pub(crate) key: Vec<Arc<str>>,
 }
 
 /// What a script has read.
@@ -104,14 +105,15 @@ impl Rows {
 
     /// The key of a row as a cell stores it.
     pub(crate) fn stored_key(&self, key: &str) -> String {
-        self.secret_key.as_ref().map_or_else(|| key.to_owned(), |column| with_hashes(column, key))
+        self.key.iter().find(|it| is_secret_name(it)).map_or_else(|| key.to_owned(), |column| with_hashes(column, key))
     }
 
     /// Returns `None` if the rows are not known by their keys.
     #[expect(clippy::option_option, reason = "the row may be missing too")]
     fn get(&self, stored_key: &str) -> Option<Option<&Row>> {
         let rows = self.by_key.as_ref()?;
-        let mut hashed = rows.iter().filter(|_| self.secret_key.is_some());
+        let is_secret = self.key.iter().any(|column| is_secret_name(column));
+        let mut hashed = rows.iter().take_while(|_| is_secret);
         Some(rows.get(stored_key).or_else(|| hashed.find(|(key, _)| self.stored_key(key) == stored_key).map(|it| it.1)))
     }
 }

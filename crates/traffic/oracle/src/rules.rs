@@ -21,6 +21,7 @@ use std::sync::Arc;
 use seedstorm_model::failure::FailureCause;
 use seedstorm_model::property::{Evidence, Violation};
 use seedstorm_wire::CallKind;
+use serde_json::{Value, from_str};
 
 use crate::comparison::Comparison;
 use crate::experiment::{Procedure, UsualWrite};
@@ -100,7 +101,10 @@ fn describe_value(cell: &Cell, value: &str) -> String {
         let values = Vec::from_iter(items(value).iter().take(MOST_VALUES).map(|it| describe_value(&cell, it)));
         return if values.is_empty() { "nothing".to_owned() } else { values.join(" and ") };
     }
-    let is_word = [NULL, ABSENT, "true", "false"].contains(&value) || value.parse::<f64>().is_ok();
+    let is_list = matches!(&cell.place, Place::Column(key, _) if key.is_empty())
+        && from_str::<Vec<Value>>(value).is_ok()
+        && !value.contains(char::is_control);
+    let is_word = [NULL, ABSENT, "true", "false"].contains(&value) || is_list || value.parse::<f64>().is_ok();
     let value = format!("{value:.LONGEST_VALUE$}");
     if is_word || !matches!(cell.place, Place::Column(..)) { value } else { format!("{value:?}") }
 }

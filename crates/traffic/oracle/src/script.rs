@@ -328,6 +328,15 @@ impl Script {
     }
 }
 
+/// What the answer to one of these reads is called. The last read of each route has the name of that.
+pub(crate) fn name_of_answer(reads: &[Request], index: usize) -> String {
+    let Request { route, .. } = &reads[index];
+    match reads[index + 1..].iter().any(|later| later.route == *route) {
+        true => format!("{route} (read {})", index + 1),
+        false => route.to_string(),
+    }
+}
+
 impl Control {
     pub(crate) fn reverse(&mut self) {
         self.answers.reverse();

@@ -168,8 +168,10 @@ fn renew(reference: &Reference, index: usize, stored: &mut Request) {
         steps.filter_map(|(other, step)| Some((other, step.text.as_deref().filter(|it| it.route == stored.route)?)));
     // A request with a wrong password looks like the stored one too.
     let is_lookalike = |other: usize| stored.body.contains(HIDDEN) && !reference.record.steps[other].has_succeeded();
+    // A script may read several resources of one route.
+    let is_other_read = |text: &Request| text.line.starts_with("GET ") && text.line != stored.line;
     let nearest = texts.min_by_key(|(other, text)| {
-        (!has_same_body(text), is_lookalike(*other), *other < index, other.abs_diff(index))
+        (!has_same_body(text), is_lookalike(*other), is_other_read(text), *other < index, other.abs_diff(index))
     });
     if let Some((_, text)) = nearest {
         let own = reference.record.steps[index].text.as_deref();

@@ -60,9 +60,13 @@ fn obstacle(reference: &Reference, index: usize) -> Option<Unjudged> {
 }
 
 /// Whether a statement that writes also reads a table that its step changes, as `INSERT … WHERE NOT EXISTS` does.
+/// So may a function that makes all its writes.
 fn checks_in_write(step: &Step) -> bool {
     let changed: BTreeSet<String> = changed_in(step).map(|it| key_of(&it.table)).collect();
-    let mut writes = foreground(step).filter(|call| may_be_written_by(call).next().is_some());
+    let mut writes = foreground(step).filter(|call| may_be_written_by(call).next().is_some()).peekable();
+    if writes.peek().is_none() {
+        return foreground(step).any(|call| call.is_opaque);
+    }
     writes.any(|call| {
         let reads_changed = call.tables.iter().any(|it| it.write.is_none() && changed.contains(&key_of(&it.table)));
         reads_changed || call.seen.call.shape.starts_with("MERGE ")
@@ -119,6 +123,7 @@ mod tests {
             ("POST /a -> 200 [http2]; api>db UPDATE a", None),
             ("POST /a -> 200; api>db INSERT INTO a [reads a]", Some(Unjudged::OneStatement)),
             ("POST /a -> 200; api>db INSERT INTO a [reads b]", None),
+            ("POST /a -> 200; api>db SELECT join [opaque]; GET /a -> 200", Some(Unjudged::OneStatement)),
             ("POST /a -> 200; api>redis INCR a", Some(Unjudged::Unread)),
             ("POST /a -> 200; api>redis INCR a; GET /a -> 200", None),
             ("POST /a -> 200; api>queue data to port 5672", Some(Unjudged::Opaque)),

@@ -126,7 +126,8 @@ impl<'a> FindingGroup<'a> {
 fn in_one_line(finding: &CallFinding) -> String {
     let Some(race) = &finding.race else {
         let why = finding.failed_call.as_ref().unwrap_or(&finding.summary);
-        return format!("{} in {}: {why}", finding.rule.name(), finding.route);
+        let file = finding.reproducer.as_ref().map(|path| format!("; see {path}")).unwrap_or_default();
+        return format!("{} in {}: {why}{file}", finding.rule.name(), finding.route);
     };
     let text = |label: Label| label.position_in(&finding.details).map(|place| &finding.details[place].1);
     let pair = format!("{} with {}", finding.route, race.other_route);

@@ -153,10 +153,10 @@ fn look_at_deleted(reference: &Reference, index: usize, other: &Request) -> Opti
     Some(Request { route: route.into(), line, body: String::new(), ..removal.clone() })
 }
 
-/// The first few of these GETs that have different routes.
+/// The first few of these GETs that have different targets.
 fn looks<'a>(reads: impl Iterator<Item = &'a Request>) -> Vec<Request> {
-    let mut routes = BTreeSet::new();
-    reads.filter(|text| routes.insert(&text.route)).take(MOST_LOOKS).cloned().collect()
+    let mut lines = BTreeSet::new();
+    reads.filter(|text| lines.insert(&text.line)).take(MOST_LOOKS).cloned().collect()
 }
 
 /// The GETs near a step that read these tables.

@@ -63,9 +63,10 @@ impl Unjudged {
     #[must_use]
     pub const fn words(self) -> [&'static str; 2] {
         match self {
-            Self::OneStatement => {
-                ["one statement checks and writes, so its race is not tried", "make sure that a constraint backs it"]
-            }
+            Self::OneStatement => [
+                "one statement may check and write, and that race is not tried",
+                "make sure that a constraint backs it",
+            ],
             Self::PairsLeft => ["pairs are left, or later tests may add some", "repeat the command, or use --for"],
             Self::NotTried | Self::Unrelated => {
                 ["their faults or races are not tried yet", "allow more time with --for"]

@@ -9,7 +9,7 @@ use crate::comparison::Comparison;
 use crate::experiment::Procedure;
 use crate::record::{TestFailure, TestRun};
 use crate::results::{Injection, Rule};
-use crate::script::{Place, Reading};
+use crate::script::{Place, Reading, name_of_answer};
 use seedstorm_model::label::Label;
 
 /// How many failed tests are examined. The first may fail because of the freeze alone.
@@ -36,8 +36,8 @@ pub(super) fn check_reads(run: Comparison<'_>) -> Option<Objection> {
     else {
         return None;
     };
-    let status = |route| played.state.status_of(route)?.parse().ok().map(Answer::Http);
-    let has_error = reads.iter().any(|read| status(&read.route).is_none_or(Answer::is_server_error));
+    let status = |index| played.state.status_of(&name_of_answer(reads, index))?.parse().ok().map(Answer::Http);
+    let has_error = (0..reads.len()).any(|index| status(index).is_none_or(Answer::is_server_error));
     if !said.is_like(&run.usual.said()) || run.missing_writes().is_empty() || run.has_other_write() || has_error {
         return None;
     }
@@ -45,13 +45,12 @@ pub(super) fn check_reads(run: Comparison<'_>) -> Option<Objection> {
     let differs = |&index: &usize| once.values[index] == late.values[index] && values[index] != once.values[index];
     let index = (0..values.len()).filter(differs).min_by_key(|&index| expected.cells[index].place == Place::Count)?;
     let shown = describe_values(&expected.cells[index], &[&values[index], &once.values[index]]);
-    let mut objection = Objection::new(Rule::FalseSuccess, run, SUMMARY)
+    let objection = Objection::new(Rule::FalseSuccess, run, SUMMARY)
         .line("answer", format!("{}, as without the fault", said.answer))
         .statements("missing", &run.missing_writes())
         .waited(run)
         .line(Label::Result.name(), format!("{} is {}", describe_cell(&expected.cells[index]), shown[0]))
         .line(Label::Allowed.name(), format!("{}, as without the fault", shown[1]));
-    objection.finding.formerly.push(Rule::PartialWrite);
     Some(objection)
 }
 

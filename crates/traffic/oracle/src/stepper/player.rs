@@ -11,7 +11,7 @@ use super::row_reader::RowReader;
 use super::{ANSWER_WITHIN, Stage, Stepper, UP_WITHIN};
 use crate::record::{Played, QUIET, Step, StepCall};
 use crate::results::Injection;
-use crate::script::{Order, Reading, Request, Script, has_idempotency_key};
+use crate::script::{Order, Reading, Request, Script, has_idempotency_key, name_of_answer};
 use crate::success::Said;
 use crate::tables::{key_of, written_by};
 
@@ -69,7 +69,11 @@ impl Player {
         if let (Task::ReadingAnswers(count, open), Reading::Answers(requests)) = (&mut self.task, &script.reading)
             && open.take_if(|open| *open == id).is_some()
         {
-            self.played.state.add_answer(&requests[*count - 1].route, reply.answer.to_string(), reply.body.as_deref());
+            self.played.state.add_answer(
+                &name_of_answer(requests, *count - 1),
+                reply.answer.to_string(),
+                reply.body.as_deref(),
+            );
         }
     }
 

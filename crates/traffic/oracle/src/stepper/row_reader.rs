@@ -3,7 +3,6 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use seedstorm_base::secret_names::is_secret_name;
 use seedstorm_wire::{Protocol, Table};
 
 use crate::rows::{MOST_ROWS, NULL, Rows, State};
@@ -92,11 +91,15 @@ impl RowReader {
                     let values = || row.iter().map(|value| value.clone().unwrap_or_else(|| NULL.to_owned()));
                     (Vec::from_iter(values().take(keys)).join(", "), names.iter().cloned().zip(values()).collect())
                 };
-                let secret_key = names.iter().take(keys).find(|name| is_secret_name(name)).cloned();
                 let (all, count) = (rows.iter().map(keyed), rows.len());
                 Some(match keys {
                     0 => Rows { count, unkeyed: all.map(|(_, row)| row).collect(), ..Rows::default() },
-                    _ => Rows { count, by_key: Some(all.collect()), secret_key, ..Rows::default() },
+                    _ => Rows {
+                        count,
+                        by_key: Some(all.collect()),
+                        key: names.iter().take(keys).cloned().collect(),
+                        ..Rows::default()
+                    },
                 })
             }
             (Asked::Count, Some(rows)) => {

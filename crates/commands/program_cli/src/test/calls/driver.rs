@@ -56,10 +56,7 @@ pub(super) fn run<'a>(runs: Runs<'a>, options: &'a EnumerationOptions<'a>) -> En
         driver.work(0);
     });
     let planner = &locked(&driver.state).planner;
-    Enumerated {
-        time_of_attempts: planner.time_of_attempts() / options.jobs.get() as u32,
-        ..planner.ledger().summary()
-    }
+    Enumerated { time_of_attempts: planner.time_of_attempts() / options.jobs.get() as u32, ..planner.ledger.summary() }
 }
 
 impl<'a> Driver<'a> {
@@ -99,11 +96,11 @@ impl<'a> Driver<'a> {
             let ends_search = matches!(result, WorkResult::Seed(SeedEnd::EndsSearch));
             self.options.stop.fetch_or(ends_search, Ordering::Relaxed);
             state.planner.finished(worker, result, self.started.elapsed()).iter().for_each(|event| observer.on(event));
-            observer.progressed(state.planner.ledger().progress());
+            observer.progressed(state.planner.ledger.progress());
             self.has_changed.notify_all();
         }
         if let Some(reference) = walker.into_unfinished() {
-            locked(&self.state).planner.ledger_mut().add_tests(Seen::of(&reference).tests);
+            locked(&self.state).planner.ledger.add_tests(Seen::of(&reference).tests);
         }
     }
 

@@ -275,11 +275,11 @@ impl Ledger {
         })
     }
 
-    /// Closes the findings of reduced walks, if the search with all tests has made all its checks.
+    /// Closes the findings of reduced walks, if this walk has all tests. It must have made all but its last pass.
     pub(super) fn close_reduced_walks(&mut self) -> Vec<Event> {
-        let (first, is_decided) = (self.first, self.is_whole() && self.of_walk().all(|it| self.is_finished(it)));
-        self.reduced.is_closed = is_decided;
-        self.close(&|record| (is_decided && record.entry < first).then_some(Dismissal::LaterTests))
+        let (first, is_whole) = (self.first, self.is_whole());
+        self.reduced.is_closed = is_whole;
+        self.close(&|record| (is_whole && record.entry < first).then_some(Dismissal::LaterTests))
     }
 
     /// Closes the findings for which there is a reason. Nothing else ever closes one.

@@ -28,7 +28,7 @@
 //!
 //! After a command that has run out of time, the first walk is *reduced*: it leaves out the tests that add nothing. It
 //! has the same order, but makes way for the next walk when only its last pass is left, or when one of its tests fails.
-//! Its findings stay until the search with all tests is complete.
+//! Its findings stay until the search with all tests has only its last pass left.
 
 #[cfg(test)]
 mod fake;
@@ -106,7 +106,7 @@ struct Spent {
 
 pub(super) struct Planner {
     walker: Worker,
-    ledger: Ledger,
+    pub(super) ledger: Ledger,
     /// The next check of each entry that has one and is not running.
     queues: BTreeMap<Lane, BTreeMap<(Order, usize), Check>>,
     running: BTreeMap<Worker, Running>,
@@ -154,7 +154,9 @@ fn next_check(ledger: &Ledger, index: usize) -> Option<(Lane, Order, Check)> {
         return match next {
             _ if ledger.has_violation_in(index) => postponed(Lane::Confirmations, Check::Confirm),
             Some(Check::Repeat) => postponed(Lane::Confirmations, Check::Repeat),
-            _ if end >= AttemptEnd::Warned => postponed(Lane::Leading, Check::Screen),
+            _ if end >= AttemptEnd::Warned || entry.urgency == Urgency::Failed => {
+                postponed(Lane::Leading, Check::Screen)
+            }
             Some(Check::Recover) => postponed(Lane::Attempts, Check::Screen),
             _ => postponed(Lane::Last, Check::Screen),
         };
@@ -177,14 +179,6 @@ impl Planner {
         Self { walker, ledger, queues, running, spent, seed: None, has_begun_walk: false, has_begun_last_pass: false }
     }
 
-    pub(super) fn ledger(&self) -> &Ledger {
-        &self.ledger
-    }
-
-    pub(super) fn ledger_mut(&mut self) -> &mut Ledger {
-        &mut self.ledger
-    }
-
     /// The time that all workers have spent on first and further attempts.
     pub(super) fn time_of_attempts(&self) -> Duration {
         [Lane::Leading, Lane::Attempts].iter().filter_map(|lane| self.spent.get(lane)).map(|spent| spent.all).sum()
@@ -192,9 +186,12 @@ impl Planner {
 
     /// Whether a reduced walk has had its turn.
     fn makes_way(&self) -> bool {
+        self.ledger.is_reduced() && (self.has_only_last_pass() || !self.ledger.failed_tests().is_empty())
+    }
+
+    fn has_only_last_pass(&self) -> bool {
         let is_busy = self.running.values().any(|it| !matches!(it.lane, Some(Lane::Seeds | Lane::Last)));
-        let is_idle = !is_busy && self.queues.iter().all(|(lane, it)| *lane == Lane::Last || it.is_empty());
-        self.ledger.is_reduced() && (self.ledger.knows_all() && is_idle || !self.ledger.failed_tests().is_empty())
+        self.ledger.knows_all() && !is_busy && self.queues.iter().all(|(lane, it)| *lane == Lane::Last || it.is_empty())
     }
 
     /// Whether any worker records or makes a check.
@@ -202,14 +199,11 @@ impl Planner {
         self.running.values().any(|running| running.lane != Some(Lane::Seeds))
     }
 
-    fn is_complete(&self) -> bool {
-        let has_work = self.is_busy() || self.queues.values().any(|queue| !queue.is_empty());
-        self.ledger.knows_all() && !self.ledger.is_reduced() && !has_work
-    }
-
     /// Whether no worker will get any further work.
     pub(super) fn is_done(&self) -> bool {
-        self.seed == Some(SeedEnd::EndsSearch) || self.is_complete() && !self.needs_seed_at_once()
+        let has_work = self.is_busy() || self.queues.values().any(|queue| !queue.is_empty());
+        let is_complete = self.ledger.knows_all() && !self.ledger.is_reduced() && !has_work;
+        self.seed == Some(SeedEnd::EndsSearch) || is_complete && !self.needs_seed_at_once()
     }
 
     fn needs_seed_at_once(&self) -> bool {
@@ -330,7 +324,7 @@ impl Planner {
             }
             (WorkResult::Checked(_) | WorkResult::Stopped, _) => {}
         }
-        if self.is_complete() {
+        if self.has_only_last_pass() {
             events.extend(self.ledger.close_reduced_walks());
         }
         events

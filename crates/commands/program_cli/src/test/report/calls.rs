@@ -56,7 +56,7 @@ pub(super) fn accepted(scenario: &ScenarioResults) -> Vec<&str> {
 pub(super) fn other_findings(scenario: &ScenarioResults) -> String {
     let part = |n: usize, what| if n == 0 { String::new() } else { format!("; {}", plural(n as u64, what)) };
     part(unconfirmed(scenario).len(), "unconfirmed violation")
-        + &part(warnings(scenario).len() + SuiteResults::of(scenario).entries_for_tables().len(), "warning")
+        + &part(warnings(scenario).len() + SuiteResults::of(scenario).broad_entries().len(), "warning")
         + &part(accepted(scenario).len(), "accepted finding")
 }
 

@@ -44,7 +44,7 @@ pub(super) fn of_suite(scenario: &ScenarioResults) -> Vec<Entry<'_>> {
     all.extend(obstacles.map(|text| Entry { section: Some(OBSTACLES), ..Entry::remark(Kind::Obstacle, text) }));
     all.extend(calls::warnings(scenario).iter().map(|group| of_similar_warnings(group, scenario)));
     let mut add = |kind, texts: Vec<String>| all.extend(texts.iter().map(|text| Entry::remark(kind, text)));
-    add(Kind::Warning, own.entries_for_tables());
+    add(Kind::Warning, own.broad_entries());
     add(Kind::Note, skipped_tests::skip_notes(scenario));
     add(Kind::Outdated, own.outdated_entries(tally));
     // Without any service, there would be no call to break even if the tests reached the application over the network.

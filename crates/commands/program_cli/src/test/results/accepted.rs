@@ -159,6 +159,7 @@ impl SuiteResults {
                 point.attempts.iter().filter(|it| if it.fault == Injection::Overtake { needs_pairs } else { !is_race });
             attempts.all(|it| it.end > AttemptEnd::Inconclusive && !it.awaits_last_pass)
         };
+        let names_pair = is_race && routes_in(&entry.name).next().is_some();
         // `--faults races` says nothing about the findings of other faults.
         let mut faults = calls.points.iter().flat_map(|point| &point.attempts).map(|attempt| attempt.fault);
         let lacks_faults = !needs_pairs && faults.all(|it| matches!(it, Injection::Overtake | Injection::Duplicate));
@@ -166,7 +167,7 @@ impl SuiteResults {
             AcceptState::Occurs
         } else if !calls.has_reference || is_in_doubt || lacks_faults && !calls.points.is_empty() {
             AcceptState::Unchecked
-        } else if points.is_empty() && !is_race || routes_in(&entry.name).any(|route| !self.has_route(route)) {
+        } else if points.is_empty() && !names_pair || routes_in(&entry.name).any(|route| !self.has_route(route)) {
             AcceptState::Gone
         } else if points.iter().all(is_judged) {
             AcceptState::Fixed
@@ -188,11 +189,23 @@ impl SuiteResults {
         entries_of(self.call_findings().filter(|finding| entry.covers_by_table(finding)))
     }
 
-    /// A warning for each entry that has accepted a race by its table.
-    pub(crate) fn entries_for_tables(&self) -> Vec<String> {
+    /// A warning for each entry that has accepted a race by its table, or a violation under the name of an older rule.
+    pub(crate) fn broad_entries(&self) -> Vec<String> {
+        let is_unnamed =
+            |it: &&CallFinding| !it.rule.is_warning() && !it.names().any(|name| lists(&self.accept, &name));
+        let unnamed = Vec::from_iter(self.call_findings().filter(is_unnamed));
         let warning = |entry @ AcceptEntry { name, place, .. }: &AcceptEntry| {
-            let pairs = in_quotes(&Some(self.pairs_of_table(entry)).filter(|pairs| !pairs.is_empty())?);
-            Some(format!("{place}: \"{name}\" also accepts all future races on that table; replace it with {pairs}"))
+            let (pairs, later) =
+                (self.pairs_of_table(entry), entries_of(unnamed.iter().copied().filter(|it| entry.covers(it))));
+            if pairs.is_empty() {
+                let advice = format!("if you intend that, add {}", in_quotes(&later));
+                return (!later.is_empty())
+                    .then(|| format!("{place}: \"{name}\" has accepted a violation of a newer rule; {advice}"));
+            }
+            Some(format!(
+                "{place}: \"{name}\" also accepts all future races on that table; replace it with {}",
+                in_quotes(&pairs)
+            ))
         };
         self.accept.iter().filter_map(warning).collect()
     }
@@ -213,18 +226,22 @@ impl SuiteResults {
         let new_names = self.new_names(tally);
         let sentence = |AcceptEntry { name, place, state, .. }: &AcceptEntry| {
             let is_cut_off = || new_names.iter().any(|new| new.starts_with(&format!("{name} #")));
+            let renamed = |what: &str, new: &str| {
+                let advice = format!("if it was renamed, replace the entry with \"{new}\"");
+                format!("{place}: a route of the accepted finding \"{name}\" {what}; {advice}")
+            };
             let is_test = [FLAKY_TEST, FAILING_TEST].iter().any(|kind| name.starts_with(kind));
             let advice = match (state, self.successor(name, &new_names).filter(|_| !is_test)) {
+                (AcceptState::Unchecked, Some(new)) if self.calls.as_ref().is_some_and(|it| !it.has_reference) => {
+                    return Some(renamed("was not reached", new));
+                }
                 (AcceptState::Unchecked | AcceptState::Occurs, _) => return None,
                 (AcceptState::Fixed, _) => "remove the entry",
                 (AcceptState::Gone, _) if is_cut_off() => "put it in quotes, because \" #\" begins a comment in YAML",
                 (AcceptState::Gone, None) => {
                     "there is no such test or route with calls, so correct or remove the entry"
                 }
-                (AcceptState::Gone, Some(new)) => {
-                    let advice = format!("if it was renamed, replace the entry with \"{new}\"");
-                    return Some(format!("{place}: a route of the accepted finding \"{name}\" is gone; {advice}"));
-                }
+                (AcceptState::Gone, Some(new)) => return Some(renamed("is gone", new)),
             };
             Some(format!("{place}: the accepted finding \"{name}\" no longer occurs; {advice}"))
         };

@@ -39,10 +39,6 @@ impl Ledger {
         }
     }
 
-    pub(super) fn is_finished(&self, index: usize) -> bool {
-        self.need(index) == Need::Nothing
-    }
-
     /// Whether all tests are recorded.
     pub(super) fn is_whole(&self) -> bool {
         let has_failed = |gap: &Gap| matches!(gap, Gap::FailedRun(_));
@@ -144,7 +140,7 @@ impl Ledger {
             is_required: self.is_required(entry) && !entry.is_pair() && entry.planned.is_own,
             is_pair: entry.is_pair(),
             is_tried: !entry.checks.is_empty(),
-            is_finished: self.is_finished(index),
+            is_finished: self.need(index) == Need::Nothing,
             violation: violations.map(|record| record.needed_repetition).min(),
         };
         (entry.planned.key, trace)

@@ -252,7 +252,7 @@ impl<'a> Command<'a> {
                 self.order.push((Some(work.id), Some(work.check)));
                 let attempt = &self.suite.attempts[work.id as usize];
                 let seconds = attempt.seconds * if work.check == Check::Screen { 1 } else { 5 };
-                (seconds, WorkResult::Checked(attempt.check(work, self.planner.ledger().knows_all())))
+                (seconds, WorkResult::Checked(attempt.check(work, self.planner.ledger.knows_all())))
             }
         }
     }

@@ -23,7 +23,7 @@ fn suites() -> impl Iterator<Item = (u64, FakeSuite, usize)> {
 }
 
 fn results(command: &Command<'_>) -> CallResults {
-    command.planner.ledger().results()
+    command.planner.ledger.results()
 }
 
 /// An instant during the first command, which depends on the seed.
@@ -35,7 +35,7 @@ fn limit(suite: &FakeSuite, workers: usize, seed: u64) -> u64 {
 fn command(suite: &FakeSuite, workers: usize, seed: u64) -> Command<'_> {
     let earlier = FakeSuite { has_changed: false, ..suite.clone() };
     let first = || Command::new(&earlier, workers, ALONE, History::default()).run(limit(suite, workers, seed / 23));
-    let history = suite.has_history.then(|| first().planner.ledger().summary().history);
+    let history = suite.has_history.then(|| first().planner.ledger.summary().history);
     Command::new(suite, workers, ALONE, history.unwrap_or_default())
 }
 
@@ -61,7 +61,7 @@ fn more_time_loses_no_attempt_and_no_violation() {
             let now = results(&command);
             let (earlier, later) = (CallCounts::of(&before), CallCounts::of(&now));
             // The complete search takes the place of a reduced walk.
-            if suite.has_history && command.planner.is_complete() {
+            if suite.has_history && command.planner.has_only_last_pass() {
                 continue;
             }
             assert!(later.attempts >= earlier.attempts && later.tried_routes >= earlier.tried_routes, "seed {seed}");
@@ -80,7 +80,7 @@ fn a_repeated_command_never_judges_fewer_routes() {
     for (seed, suite, workers) in suites() {
         let (limit, mut history, mut before) = (limit(&suite, workers, seed), History::default(), [0, 0]);
         for divisor in [1, 1, 3, 1] {
-            let summary = Command::new(&suite, workers, ALONE, history).run(limit / divisor).planner.ledger().summary();
+            let summary = Command::new(&suite, workers, ALONE, history).run(limit / divisor).planner.ledger.summary();
             let count =
                 |counts: fn(&WriteRoute) -> bool| summary.results.write_routes.iter().filter(|it| counts(it)).count();
             let now = [count(|it| it.not_judged.is_none()), count(WriteRoute::is_at_least_partly_judged)];
@@ -110,7 +110,7 @@ fn each_finding_is_announced_and_then_confirmed_dismissed_or_left_unconfirmed() 
             let is_kept = has(&results.findings, found) || may_be_open && has(&results.unconfirmed, found);
             assert!(is_kept || is_dismissed, "seed {seed}: {found:?}");
         }
-        for (id, observation, closed) in command.planner.ledger().fates() {
+        for (id, observation, closed) in command.planner.ledger.fates() {
             let is_real = !matches!(suite.attempts[id as usize].truth, Truth::Flaky | Truth::Explained);
             assert!(!is_real || !matches!(closed, Some(Closed::Dismissed(_))), "seed {seed}: {observation:?}");
         }
@@ -148,14 +148,14 @@ fn a_complete_search_finds_all_with_any_history_and_any_number_of_workers_and_sh
 fn an_interrupt_gives_a_verdict_that_counts_as_the_progress_does() {
     for (seed, suite, workers) in suites() {
         let command = stopped(&suite, workers, seed);
-        let (results, progress) = (results(&command), command.planner.ledger().progress());
+        let (results, progress) = (results(&command), command.planner.ledger.progress());
         let counts = CallCounts::of(&results);
         assert_eq!(progress.made + counts.pairs - counts.pairs_left, counts.attempts, "seed {seed}");
         assert_eq!(progress.planned - progress.made, counts.missing, "seed {seed}");
         assert_eq!(progress.is_recording, !results.has_reference, "seed {seed}");
         let incomplete = Incomplete::of(&results, [progress.made, progress.planned, progress.left], Duration::ZERO);
         assert!(incomplete.is_some() || results.has_reference && counts.missing == 0, "seed {seed}");
-        for (_, observation, closed) in command.planner.ledger().fates() {
+        for (_, observation, closed) in command.planner.ledger.fates() {
             assert!(closed.is_some() || results.has_equal(&observation.finding), "seed {seed}: {observation:?}");
         }
     }
@@ -186,7 +186,7 @@ fn order(suite: &FakeSuite, count: usize) -> String {
         (Some(id), Some(check)) => format!("{check:?}{id}"),
     };
     let earlier = Command::new(suite, 1, ALONE, History::default()).run(if suite.has_history { 2 } else { 0 });
-    let command = Command::new(suite, 1, ALONE, earlier.planner.ledger().summary().history);
+    let command = Command::new(suite, 1, ALONE, earlier.planner.ledger.summary().history);
     Vec::from_iter(command.run(u64::MAX).order.iter().take(count).map(name)).join(" ")
 }
 
