@@ -31,7 +31,7 @@ pub(crate) enum Effect {
     Begin,
     Commit,
     Rollback,
-    /// `PREPARE TRANSACTION`, and the two statements that end a prepared transaction.
+    /// `PREPARE TRANSACTION` or `XA PREPARE`, and the two statements that end a prepared transaction.
     Prepare,
     CommitPrepared,
     RollbackPrepared,
@@ -75,7 +75,8 @@ pub(crate) fn statements(mut text: &str, dialect: Dialect) -> Vec<Statement<'_>>
         let tokens = tokens::take_statement(&mut text, dialect);
         if !tokens.is_empty() {
             let source = start[..start.len() - text.len()].trim_end_matches(';').trim();
-            let (effect, table, tables) = (effect(&tokens, dialect), table(&tokens), tables::named_in(&tokens));
+            let (effect, table, tables) =
+                (effect(&tokens, dialect), table(&tokens), tables::named_in(&tokens, dialect));
             all.push(Statement { source, effect, table, tables, shape: normalise::normalise(tokens) });
         }
     }
@@ -90,13 +91,9 @@ fn has_word(tokens: &[Token], word: &str) -> bool {
     tokens.iter().any(|token| token.text.eq_ignore_ascii_case(word))
 }
 
-/// The name at the start of these tokens without its schema, and the tokens after it.
-fn name(mut tokens: &[Token]) -> Option<(String, &[Token])> {
-    while syntax_at(tokens, 1) == "." {
-        tokens = &tokens[2..];
-    }
-    let (name, rest) = tokens.split_first().filter(|(name, _)| name.class == Class::Name)?;
-    Some((name.text.to_ascii_lowercase(), rest))
+/// The name at the start of these tokens in lower case and without its schema, and the tokens after it.
+fn name(tokens: &[Token]) -> Option<(String, &[Token])> {
+    tables::table_at(tokens).map(|(table, rest)| (table.name.to_ascii_lowercase(), rest))
 }
 
 fn table(tokens: &[Token]) -> Option<u64> {
@@ -139,8 +136,11 @@ fn effect(tokens: &[Token], dialect: Dialect) -> Effect {
         "COMMIT" | "END" => Effect::Commit,
         "ROLLBACK" if has_keyword(tokens, "TO") => Effect::RollbackTo(name()),
         "ROLLBACK" | "ABORT" => Effect::Rollback,
-        "XA" if has_word(tokens, "COMMIT") => Effect::Commit,
-        "XA" if has_word(tokens, "ROLLBACK") => Effect::Rollback,
+        "XA" if is_second("START") || is_second("BEGIN") => Effect::Begin,
+        "XA" if is_second("PREPARE") => Effect::Prepare,
+        "XA" if has_word(tokens, "PHASE") => Effect::Commit,
+        "XA" if is_second("COMMIT") => Effect::CommitPrepared,
+        "XA" if is_second("ROLLBACK") => Effect::RollbackPrepared,
         "SAVEPOINT" => Effect::Savepoint(name()),
         "RELEASE" => Effect::Release(name()),
         "SET" | "RESET" | "SHOW" | "USE" | "DISCARD" | "PREPARE" | "DEALLOCATE" | "CLOSE" | "UNLISTEN" | "UNLOCK"

@@ -185,7 +185,7 @@ fn describe(statements: &[Statement], last_write: &mut Option<Arc<str>>) -> (Arc
                 *last_write = Some(statement.shape.clone());
                 CallKind::Write
             }
-            Effect::Commit | Effect::Rollback => {
+            Effect::Commit | Effect::Rollback | Effect::RollbackPrepared => {
                 committed = last_write.take().filter(|_| statement.effect == Effect::Commit).or(committed);
                 continue;
             }
@@ -243,7 +243,8 @@ impl Uncommitted {
                 committed.may_have_written |= self.prepared.is_empty();
                 committed.writes.append(&mut self.prepared);
             }
-            Effect::RollbackPrepared => self.prepared.clear(),
+            // `XA ROLLBACK` also ends a transaction that has not been prepared.
+            Effect::RollbackPrepared => *self = Self::default(),
             Effect::Savepoint(name) => {
                 if self.savepoints.len() == MAX_SAVEPOINTS {
                     self.savepoints.remove(0);

@@ -143,6 +143,10 @@ fn mysql_commits_and_rolls_back_implicitly() {
         (&[("DROP TABLE b", idle), ("INSERT a VALUES (1) ON DUPLICATE KEY UPDATE b = 1", idle)], "Delete Upsert"),
         (&[("BEGIN", open), ("ROLLBACK", idle)], "Delete"),
         (&[("ROLLBACK", idle)], ""),
+        (&[("XA END 'x'", open), ("XA COMMIT 'x' ONE PHASE", idle)], "Delete"),
+        (&[("XA END 'x'", open), ("XA ROLLBACK 'x'", idle)], ""),
+        (&[("XA PREPARE 'x'", idle), ("XA ROLLBACK 'x'", idle)], ""),
+        (&[("XA PREPARE 'x'", idle), ("REPLACE a VALUES (1)", idle), ("XA COMMIT 'x'", idle)], "Upsert Delete"),
     ] {
         let greeting = packet(&[&b"\n8"[..], &[0; 32]].concat());
         let mut turns = vec![(Server, greeting), (Client, packet(&[0; 33])), (Server, packet(idle))];
