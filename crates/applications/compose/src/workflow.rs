@@ -116,7 +116,7 @@ pub(crate) fn read(
         report
             .warn(job.error("this job has no `services`; if a step starts some with Compose, name that file with -f"));
     }
-    contexts.note_matrix(&job);
+    contexts.note_assumed(&job);
     let compose = node.with(Kind::Map([("services".to_owned(), job.node.with(Kind::Map(services)))].into()));
     Ok(Some(Job { file, compose, variables: contexts.variables, has_container: container.is_some() }))
 }

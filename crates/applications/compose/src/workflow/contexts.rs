@@ -18,6 +18,12 @@ use seedstorm_yaml::tree::{Kind, Node, Style, Tag, Variables, typed};
 /// `-e` gives a value to a property of these contexts, as in `-e matrix.postgres=16`.
 const SETTABLE: [&str; 7] = ["github.", "inputs.", "matrix.", "needs.", "runner.", "steps.", "strategy."];
 
+/// The commit for which a job seems to run. That of the checkout would give each commit other runs. The branch is not
+/// `main`, because workflows choose their production settings by that name.
+const SHA: &str = "0123456789abcdef0123456789abcdef01234567";
+const BRANCH: &str = "seedstorm";
+const OWNER: &str = "seedstorm";
+
 /// What the expressions of one job can refer to.
 pub(super) struct Contexts<'a> {
     /// The context `env`.
@@ -29,7 +35,7 @@ pub(super) struct Contexts<'a> {
     named: &'a Variables,
     environment: &'a Variables,
     report: &'a Report,
-    /// The values of the matrix that were used, and that the user has not chosen.
+    /// The values of the matrix and of the commit that were used, and that the user has not chosen.
     assumed: RefCell<BTreeSet<String>>,
 }
 
@@ -44,6 +50,32 @@ fn assign(properties: &mut Value, named: &Variables) {
         let is_string = property.is_string() || path.contains(".outputs.");
         *property = given.parse().ok().filter(|_| !is_string).map_or_else(|| given.as_str().into(), Value::Bool);
     }
+}
+
+/// The value of a property of `github` that the user has passed, as `github.sha` or as `GITHUB_SHA`.
+fn passed<'a>(named: &'a Variables, property: &str) -> Option<&'a str> {
+    let of_variable = || named.get(&format!("GITHUB_{}", property.to_uppercase()));
+    named.get(&format!("github.{property}")).or_else(of_variable).map(String::as_str)
+}
+
+/// The properties of `github` that describe the commit. Those that the user has not passed follow from the others.
+fn commit(named: &Variables) -> [(&'static str, String); 6] {
+    let or = |property, default: &str| (property, passed(named, property).unwrap_or(default).to_owned());
+    let directory = if passed(named, "ref_type") == Some("tag") { "tags" } else { "heads" };
+    let reference = or("ref", &format!("refs/{directory}/{}", passed(named, "ref_name").unwrap_or(BRANCH)));
+    let short = reference.1.strip_prefix("refs/").and_then(|rest| rest.split_once('/'));
+    let (directory, name) = short.unwrap_or(("heads", &reference.1));
+    let (name, kind) = (or("ref_name", name), or("ref_type", if directory == "tags" { "tag" } else { "branch" }));
+    let repository = or("repository", &format!("{}/project", passed(named, "repository_owner").unwrap_or(OWNER)));
+    let owner = or("repository_owner", repository.1.split('/').next().unwrap_or_default());
+    [or("sha", SHA), reference, name, kind, repository, owner]
+}
+
+/// Whether the value of a property such as `github.sha` is one that seedstorm has made up.
+fn is_made_up(named: &Variables, name: &str) -> bool {
+    let groups = [&["sha"][..], &["ref", "ref_name", "ref_type"], &["repository", "repository_owner"]];
+    let group = groups.iter().find(|group| name.strip_prefix("github.").is_some_and(|it| group.contains(&it)));
+    group.is_some_and(|group| group.iter().all(|property| passed(named, property).is_none()))
 }
 
 /// Converts a value to a node with the position of `at`.
@@ -77,7 +109,7 @@ impl<'a> Contexts<'a> {
     /// The names are those of the workflow and of the job.
     pub(super) fn new(root: &Field<'a>, job: &Field, [title, name]: [&str; 2], request: &Request<'a>) -> Self {
         let Request { named, environment, .. } = *request;
-        let properties = json!({
+        let mut properties = json!({
             "github": {
                 "workspace": TREE, "workflow": title, "job": name, "run_id": "1", "run_number": "1", "run_attempt": "1",
                 "server_url": "https://github.com", "api_url": "https://api.github.com",
@@ -85,6 +117,9 @@ impl<'a> Contexts<'a> {
             "job": { "status": "success" },
             "runner": { "os": "Linux", "arch": "X64", "temp": "/tmp" },
         });
+        for (property, value) in commit(named) {
+            properties["github"][property] = value.into();
+        }
         let (variables, published, assumed) = Default::default();
         let mut contexts = Self { variables, properties, published, named, environment, report: root.report, assumed };
         contexts.read_inputs(root);
@@ -167,7 +202,7 @@ impl<'a> Contexts<'a> {
         if stated.is_some() { entry.to_owned() } else { format!("{free}:{entry}") }
     }
 
-    pub(super) fn note_matrix(&self, job: &Field) {
+    pub(super) fn note_assumed(&self, job: &Field) {
         for choice in self.assumed.borrow().iter() {
             job.report.warn(job.error(&format!("using {choice}; -e can choose another value")));
         }
@@ -235,7 +270,7 @@ impl<'a> Contexts<'a> {
             _ => {
                 let value = path.iter().try_fold(self.properties.get(context)?, |value, key| child(value, key))?;
                 let name = [&[context.to_owned()], path].concat().join(".");
-                if context == "matrix" && !self.named.contains_key(&name) {
+                if context == "matrix" && !self.named.contains_key(&name) || is_made_up(self.named, &name) {
                     let shown = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
                     self.assumed.borrow_mut().insert(format!("{name}={shown:.200}"));
                 }

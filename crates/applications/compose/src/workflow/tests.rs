@@ -197,6 +197,27 @@ fn githubs_default_variables_are_set_unless_the_workflow_sets_them() {
 }
 
 #[test]
+fn the_commit_is_fixed_and_its_properties_agree() {
+    let commit = |named| {
+        let variables = load("jobs: {test: {env: {GOT: '${{ github.ref_name }}'}}}", named).0.variables;
+        assert_eq!(variables["GOT"], variables["GITHUB_REF_NAME"]);
+        assert!(
+            variables["GITHUB_SHA"].len() == 40 && variables["GITHUB_SHA"].bytes().all(|it| it.is_ascii_hexdigit())
+        );
+        let names = ["REF", "REF_NAME", "REF_TYPE", "REPOSITORY", "REPOSITORY_OWNER"];
+        names.map(|name| &*variables[&format!("GITHUB_{name}")]).join(" ")
+    };
+    for (named, expected) in [
+        ("", "refs/heads/seedstorm seedstorm branch seedstorm/project seedstorm"),
+        ("github.ref=refs/tags/v1 github.repository=ann/shop", "refs/tags/v1 v1 tag ann/shop ann"),
+        ("github.ref_name=fix/a github.repository_owner=ann", "refs/heads/fix/a fix/a branch ann/project ann"),
+        ("GITHUB_REF=refs/pull/7/merge", "refs/pull/7/merge 7/merge branch seedstorm/project seedstorm"),
+    ] {
+        assert_eq!(commit(named), expected);
+    }
+}
+
+#[test]
 fn a_missing_value_is_empty_and_has_a_note() {
     let workflow = "
 jobs:
