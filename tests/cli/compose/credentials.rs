@@ -1,9 +1,9 @@
-//! No file and no output of a race has a credential of a recorded request or row.
+//! No file and no output has a credential of a recorded request or row.
 
 use seedstorm::rng::{RngKey, Seed};
 use serde_json::{Map, Value, json};
 
-use super::calls::{POSTGRES, calls, python};
+use super::calls::{POSTGRES, PYTHON, calls, python};
 use super::{assert_has, expect, expect_with, project, shell};
 use crate::require::require;
 use crate::scale::scaled;
@@ -17,6 +17,31 @@ for path in glob.glob("failures/*.html"):
     packed = re.search('id="account" type="text/plain">([^<]*)', open(path).read())[1]
     print(zlib.decompress(base64.b64decode(packed), -15).decode())
 "#;
+
+#[test]
+fn a_token_that_a_test_and_a_log_quote_is_in_no_output() {
+    if !require(PYTHON) {
+        return;
+    }
+    let apart = python("api", "tokens.py api", "") + &python("test", "tokens.py test", ", depends_on: [api]");
+    for services in [apart, python("test", "tokens.py both", "")] {
+        let files = [("tokens.py", include_str!("calls/tokens.py")), ("unpack.py", UNPACK)];
+        let lab = project(&format!("services:\n{services}"), &files);
+        let command = "test --seeds 1 --recheck-every 0 --verbose --junit j.xml --results results.json --report r.html";
+        let found = expect_with(&lab, &[("GITHUB_ACTIONS", "true"), ("GITHUB_STEP_SUMMARY", "summary.md")], 1, command);
+        assert_has(&found.out, &["refused <hidden> <hidden> <hidden> <hidden> <hidden>"]);
+
+        let replay = format!("replay {}", shell(&lab, "ls failures/*.reproducer.json").trim());
+        let replayed = expect(&lab, 1, &format!("{replay} --logs --verbose"));
+        assert_has(&replayed.out, &["Replayed exactly"]);
+        assert_has(&replayed.err, &["issued <hidden> <hidden> <hidden>"]);
+        let (json, entries) = (expect(&lab, 1, &format!("{replay} --json")).out, shell(&lab, "python3 unpack.py"));
+        for text in [found.out, found.err, replayed.out, replayed.err, json, entries] {
+            assert!(!text.contains(MARK), "{text}");
+        }
+        assert_eq!(shell(&lab, &format!("grep -rl {MARK} .")), "./tokens.py\n");
+    }
+}
 
 fn drawn(seed: u64) -> Value {
     let bits = |what: &str| RngKey::new(Seed(seed)).fold_in_str(what).bits();

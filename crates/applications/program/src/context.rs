@@ -5,6 +5,7 @@
 
 pub(crate) mod boot_events;
 pub(crate) mod causality;
+pub(crate) mod credentials;
 pub(crate) mod delays;
 pub(crate) mod environment;
 pub(crate) mod full_disks;
@@ -20,12 +21,15 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use seedstorm_application::lifecycle::{Purpose, TrialReport};
+use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Time;
+use seedstorm_kernel::logs;
 use seedstorm_model::process::capture::NodeEvent;
 use seedstorm_search::route::Recorder;
 use seedstorm_supervisor::UsedFile;
 
 use crate::context::causality::Causality;
+use crate::context::credentials::RunCredentials;
 use crate::context::delays::Delays;
 use crate::context::full_disks::FullDisk;
 use crate::context::loopback::LoopbackTraffic;
@@ -66,6 +70,7 @@ pub(crate) struct RunContext {
 
     pub(crate) starts: Starts,
     pub(crate) causality: Causality,
+    pub(crate) credentials: RunCredentials,
     pub(crate) loops: Loops,
     pub(crate) delays: Delays,
     pub(crate) loopback: LoopbackTraffic,
@@ -112,6 +117,7 @@ impl RunContext {
     pub(crate) fn enter<T>(self, run: impl FnOnce() -> T) -> (T, Self) {
         let context = RefCell::new(self);
         let result = CURRENT.set(&context, run);
+        context.borrow_mut().credentials.release_lines(Time::MAX);
         (result, context.into_inner())
     }
 
@@ -123,6 +129,15 @@ impl RunContext {
     /// Calls `access` with the current context. Without one, it returns the default.
     pub(crate) fn with<T: Default>(access: impl FnOnce(&mut Self) -> T) -> T {
         if Self::is_entered() { CURRENT.with(|context| access(&mut context.borrow_mut())) } else { T::default() }
+    }
+
+    /// Gives a line to the reader of logs, if there is one.
+    pub(crate) fn log(at: Time, node: NodeId, line: impl FnOnce() -> String) {
+        match logs::reader() {
+            Some(_) if Self::is_entered() => Self::with(|context| context.credentials.log(at, node, line())),
+            Some(read) => read(at, node, &line()),
+            None => {}
+        }
     }
 
     pub(crate) fn add_unsupported(&mut self, used: Unsupported) {

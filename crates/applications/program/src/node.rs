@@ -318,11 +318,13 @@ impl Process for Node {
     }
 
     fn last_error(&self) -> Option<String> {
-        match &self.role {
+        let mut error = match &self.role {
             Role::Clients(platform, client) => client.last_error(platform.machine(), &self.records),
             Role::Server(server) => server.last_error(),
             Role::Waiting => None,
-        }
+        }?;
+        RunContext::with(|context| context.credentials.hide(&mut error));
+        Some(error)
     }
 
     const OUTLIVED_BY_MACHINE: bool = true;

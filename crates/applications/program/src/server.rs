@@ -339,7 +339,8 @@ impl Server {
         RunContext::with(|context| context.obstacles.add(sockets.me(), sockets.misses.clone()));
         RunContext::with(|context| context.add_unsupported(self.machine.world.unsupported.clone()));
         RunContext::with(|context| context.full_disks.extend(self.machine.world.full_disk.clone()));
-        let last = self.last_words();
+        let mut last = self.last_words();
+        RunContext::with(|context| context.credentials.hide(&mut last));
         let last = if last.is_empty() { last } else { format!("; its last lines{last}") };
         end_run(if self.state.program.judged_exits == JudgedExits::All {
             format!("on {}, {why}{last}", self.machine.world.name)

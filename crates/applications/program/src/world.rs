@@ -24,7 +24,7 @@ use seedstorm_machine::files::{Change, FileId, LostPage, OWNER, Tree};
 use seedstorm_machine::hosts::{Hosts, Tables};
 use seedstorm_machine::net::{Passage, Segment, Sent, Sockets};
 use seedstorm_model::process::FaultPoints;
-use seedstorm_model::process::capture::NodeEvent;
+use seedstorm_model::process::capture::{NodeEvent, Packet};
 use seedstorm_model::process::os::Conditions;
 use seedstorm_supervisor::{Command, Draw, Limits, Observer};
 
@@ -109,6 +109,8 @@ pub(crate) struct NodeWorld {
     pub(crate) full_disk: Option<FullDisk>,
     /// Whether one process has sent data to another over TCP in this turn.
     pub(crate) has_loopback_data: bool,
+    /// The packets that the machine has sent to itself in this turn.
+    pub(crate) loopback_packets: Vec<Packet>,
     /// What a program has done, if this is the world in which it starts in advance.
     recording: Option<Recording>,
     /// How far the machine's own time is behind, because its program has started in advance or was suspended.
@@ -117,11 +119,10 @@ pub(crate) struct NodeWorld {
 
 /// Reports a segment between two processes of a machine.
 fn capture_loopback(me: NodeId, passage: Passage, segment: &Segment) {
-    if let Some(packet) = segment.packet() {
-        boot_events::report(|| match passage {
-            Passage::Departure => NodeEvent::Sent(me, packet),
-            Passage::Arrival => NodeEvent::Received(me, packet),
-        });
+    match (passage, segment.packet()) {
+        (Passage::Departure, Some(packet)) => boot_events::report(|| NodeEvent::Sent(me, packet)),
+        (Passage::Arrival, Some(packet)) => boot_events::report(|| NodeEvent::Received(me, packet)),
+        _ => {}
     }
 }
 
@@ -156,6 +157,7 @@ impl NodeWorld {
             unsupported: Unsupported::new(),
             full_disk: None,
             has_loopback_data: false,
+            loopback_packets: Vec::new(),
             recording: None,
             lag: 0,
         }
@@ -212,8 +214,12 @@ impl NodeWorld {
     /// What the sockets send to other nodes at the end of a turn, and when the node has its next one.
     pub(crate) fn outgoing(&mut self, wakes_at: Option<u64>) -> (Sent, Option<u64>) {
         let (now, me, is_captured) = (self.sockets.now, self.sockets.me(), self.is_captured());
+        self.loopback_packets.clear();
         let mut observe = |passage: Passage, segment: &Segment| {
-            self.has_loopback_data |= matches!(segment, Segment::Data { .. });
+            self.has_loopback_data |= passage != Passage::Unexposed && matches!(segment, Segment::Data { .. });
+            if passage != Passage::Arrival && !matches!(segment, Segment::Read { .. }) {
+                self.loopback_packets.extend(segment.packet());
+            }
             if is_captured {
                 capture_loopback(me, passage, segment);
             }

@@ -146,7 +146,8 @@ fn explain(
     if let Some(file) = lost_files::decisive(&failing, story.faults(), &|file| reruns.sparing(file)) {
         lost_files::mark(&mut failing, &file);
     }
-    let source = story.test.as_ref().and_then(|test| source::of_test(run.scenario, test, &failing));
+    let source =
+        story.test.as_ref().and_then(|test| source::of_test((run.scenario, &run.outcome.credentials), test, &failing));
     Diagnosis { failing, passing, story: Some(story), source }
 }
 

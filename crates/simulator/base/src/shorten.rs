@@ -10,6 +10,13 @@ fn length(text: &str) -> usize {
     text.chars().count()
 }
 
+/// The first characters of a text, and an ellipsis if it has more.
+#[must_use]
+pub fn clipped(text: impl AsRef<str>, most: usize) -> String {
+    let text = text.as_ref();
+    text.char_indices().nth(most).map_or_else(|| text.to_owned(), |(end, _)| format!("{}{GAP}", &text[..end]))
+}
+
 /// A text with at most this many characters. It keeps its start and its end.
 #[must_use]
 pub fn middle(text: &str, most: usize) -> String {

@@ -11,6 +11,7 @@ mod crash;
 mod endless_loop;
 mod exit;
 mod exit_message;
+mod hidden;
 mod read;
 mod restarts;
 mod test_case;

@@ -8,13 +8,14 @@ use std::sync::Arc;
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::content_hash;
+use seedstorm_base::shorten::clipped;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_model::process::capture::{Packet, PacketContent};
 use seedstorm_wire::{self as wire, CallTracker, Message, Protocol, Routes, Side, Undecoded};
 
 use crate::credentials::Credentials;
 use crate::entry::{Ending, Entry, Exchange, Kind, Purpose, Response};
-use crate::text::{LONGEST, clipped, decompressed, dump, is_text};
+use crate::text::{LONGEST, dump, is_text};
 use crate::timeline::{EntryId, Timeline};
 
 /// How many connections that have ended are still followed, since a response may come late.
@@ -54,6 +55,7 @@ impl Default for Direction {
     }
 }
 
+#[derive(Default)]
 struct Connection {
     id: u64,
     omits_data: bool,
@@ -92,23 +94,7 @@ pub(crate) fn new_entry(
     processes: Option<[Arc<str>; 2]>,
     text: String,
 ) -> Entry {
-    let (arrived, response, purpose, bytes, ending, is_one_way, meaning, traffic) = Default::default();
-    let exchange = Exchange {
-        peer,
-        processes,
-        port,
-        protocol,
-        arrived,
-        response,
-        purpose,
-        bytes,
-        ending,
-        is_one_way,
-        connection: 0,
-        is_from_server: false,
-        meaning,
-        traffic,
-    };
+    let exchange = Exchange { peer, processes, port, protocol, ..Exchange::default() };
     Entry { exchange: Some(Box::new(exchange)), ..Entry::new(kind, (at, Some(from)), text) }
 }
 
@@ -171,7 +157,7 @@ impl Connection {
         self.has_sent_more |= side == Side::Client;
         let messages = self.decoder.push(side, bytes);
         if self.decoder.protocol() == Some(Protocol::Http1) {
-            known.credentials.0.add_from_head(bytes);
+            known.credentials.0.add_from_http(bytes);
         }
         // A short text may be too little to rule out the known protocols.
         let is_short_text = self.decoder.protocol().is_none() && is_text(bytes);
@@ -255,10 +241,7 @@ impl Connection {
             Message::Response(ref response @ wire::Response { request: Some(request), is_complete, .. }) => {
                 let Some(&id) = self.open.get(&request) else { return };
                 if let Some(exchange) = exchange_of(timeline, id) {
-                    let text = clipped(
-                        known.credentials.hide_in_response(decompressed(response).into_owned()).to_string(),
-                        LONGEST,
-                    );
+                    let text = clipped(known.credentials.hide_in_response(response.clone()).to_string(), LONGEST);
                     let is_error = response.is_error();
                     if let Some(reply) = is_complete.then(|| self.tracker.reply(response)).flatten() {
                         (exchange.meaning.answer, exchange.meaning.is_empty) = (reply.answer, reply.is_empty);
@@ -428,25 +411,8 @@ impl Connections {
         {
             return;
         }
-        let (decoder, directions, summary, open, last_request, late, is_accepted, ending) = Default::default();
-        let processes = self.announced.remove(&id);
-        let mut connection = Connection {
-            id,
-            omits_data: self.omits_data,
-            nodes,
-            ports,
-            processes,
-            tracker: CallTracker::default(),
-            decoder,
-            directions,
-            summary,
-            open,
-            last_request,
-            has_sent_more: false,
-            late,
-            is_accepted,
-            ending,
-        };
+        let (omits_data, processes) = (self.omits_data, self.announced.remove(&id));
+        let mut connection = Connection { id, omits_data, nodes, ports, processes, ..Connection::default() };
         connection.add_summary(at, timeline);
         self.all.insert(id, connection);
     }

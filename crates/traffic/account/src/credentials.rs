@@ -6,8 +6,9 @@
 use seedstorm_base::credentials::{self, HIDDEN, Known, is_credential};
 use seedstorm_wire::{ColumnValue, Operation, Protocol, Request, Response, Source, Status, Value, Verb, column_values};
 
+/// Hides the credentials in decoded messages, and has those that it has seen.
 #[derive(Default)]
-pub(crate) struct Credentials(pub(crate) Known);
+pub struct Credentials(pub Known);
 
 impl Credentials {
     fn hide_named(&mut self, text: &str) -> String {
@@ -66,7 +67,8 @@ impl Credentials {
         }
     }
 
-    pub(crate) fn hide_in_request(&mut self, mut request: Request, protocol: Option<Protocol>) -> Request {
+    /// A request without its credentials.
+    pub fn hide_in_request(&mut self, mut request: Request, protocol: Option<Protocol>) -> Request {
         for operation in &mut request.operations {
             match (&operation.verb, protocol) {
                 (Verb::Execute | Verb::Prepare, Some(protocol)) => self.hide_in_statement(operation, protocol),
@@ -78,13 +80,20 @@ impl Credentials {
         request
     }
 
-    pub(crate) fn hide_in_response(&mut self, mut response: Response) -> Response {
+    /// A response without its credentials, and without the compression of gzip.
+    pub fn hide_in_response(&mut self, mut response: Response) -> Response {
         for outcome in &mut response.outcomes {
             for row in &mut outcome.rows {
                 if outcome.status == Status::RedisOk {
                     self.hide_in_words(row, None);
                 }
                 outcome.columns.iter().zip(row).for_each(|(column, value)| self.hide_value(column, value));
+            }
+            if response.is_complete {
+                self.0.add_from(&seedstorm_wire::decompressed(&outcome.long_body));
+            }
+            if outcome.body.starts_with(b"\x1f\x8b") {
+                outcome.body = seedstorm_wire::decompressed(&outcome.body).into_bytes();
             }
             self.hide_in_body(&mut outcome.body);
         }

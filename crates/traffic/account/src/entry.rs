@@ -170,7 +170,7 @@ pub struct Impact {
 }
 
 /// A request or a connection.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Exchange {
     /// The receiver.
     pub peer: NodeId,

@@ -29,6 +29,7 @@ mod values;
 
 pub use blame::Suspect;
 pub use comparison::Comparison;
+pub use credentials::Credentials;
 pub use entry::{Account, Entry, Exchange, Impact, Kind, Response, TestRun};
 pub use pcap::Pcap;
 pub use recorder::Recorder;

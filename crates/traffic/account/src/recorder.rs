@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use seedstorm_base::ids::{NodeId, NodeNames};
+use seedstorm_base::shorten::clipped;
 use seedstorm_base::time::Time;
 use seedstorm_history::operations::Answer;
 use seedstorm_kernel::sim::{Record, RecordKind, answer_name};
@@ -19,7 +20,7 @@ use crate::connections::Connections;
 use crate::entry::{Account, Entry, Impact, Kind, Topic, rounded};
 use crate::faults;
 use crate::test_runs::TestRuns;
-use crate::text::{LONGEST, clipped};
+use crate::text::LONGEST;
 use crate::timeline::{EntryId, Timeline};
 
 /// How many characters of a log line are kept.
@@ -102,7 +103,7 @@ impl Recorder {
         let lifecycle = |text: &str, topic, is_bad| Entry {
             is_bad,
             topic,
-            ..Entry::new(Kind::Lifecycle, place, clipped(text.to_owned(), LONGEST_LINE))
+            ..Entry::new(Kind::Lifecycle, place, clipped(text, LONGEST_LINE))
         };
         let entry = match record.what {
             RecordKind::Fault => return self.begin_fault(id, place),
@@ -112,7 +113,7 @@ impl Recorder {
                 return self.finish(operation, record.at, record.answer());
             }
             RecordKind::Invoke if !self.operations.contains_key(id) => {
-                let entry = Entry::new(Kind::Operation, place, clipped(record.detail.clone(), LONGEST));
+                let entry = Entry::new(Kind::Operation, place, clipped(&record.detail, LONGEST));
                 self.operations.insert(id.to_owned(), self.timeline.add(Entry { is_unfinished: true, ..entry }));
                 return;
             }
@@ -162,7 +163,8 @@ impl Recorder {
     /// The lifecycle event that the record of a fact stands for, if its node has announced one.
     fn take_announced(&mut self, record: &Record) -> Option<LifecycleEvent> {
         let announced = self.announced.get_mut(&record.node()?)?;
-        let index = announced.iter().position(|(fact, _)| *fact == record.detail)?;
+        // The trace hides credentials in the quoted texts of a fact.
+        let index = announced.iter().position(|(fact, _)| fact.split('"').next() == record.detail.split('"').next())?;
         Some(announced.remove(index).1)
     }
 
@@ -187,7 +189,7 @@ impl Recorder {
             entry.is_bad = answer != Answer::Ok;
             entry.outcome = match (entry.access(), answer) {
                 (None, _) => answer_name(answer).to_owned(),
-                (Some((_, access)), Answer::Ok) => clipped(access.answered.clone(), LONGEST),
+                (Some((_, access)), Answer::Ok) => clipped(&access.answered, LONGEST),
                 (Some(_), Answer::Fail) => Access::FAILED.to_owned(),
                 (Some(_), Answer::Info) => Access::UNKNOWN.to_owned(),
             };

@@ -1,37 +1,9 @@
 //! Makes the texts of entries short and readable.
 
-use std::borrow::Cow;
-use std::io::Read;
-
-use flate2::bufread::GzDecoder;
-use seedstorm_wire::Response;
+use seedstorm_base::shorten::clipped;
 
 /// How many characters of a request or a response are kept.
 pub(crate) const LONGEST: usize = 240;
-
-/// Cuts a text to this many characters.
-pub(crate) fn clipped(mut text: String, most: usize) -> String {
-    if let Some((end, _)) = text.char_indices().nth(most) {
-        text.truncate(end);
-        text.push('…');
-    }
-    text
-}
-
-/// A response in which the start of a body in gzip is decompressed.
-pub(crate) fn decompressed(response: &Response) -> Cow<'_, Response> {
-    const GZIP: [u8; 3] = [0x1f, 0x8b, 8];
-    let mut response = Cow::Borrowed(response);
-    if let Some(outcome) = response.outcomes.first().filter(|it| it.body.starts_with(&GZIP)) {
-        let mut plain = Vec::new();
-        // Only the start of a body is kept, so the stream may end early.
-        _ = GzDecoder::new(&outcome.body[..]).take(4 * LONGEST as u64).read_to_end(&mut plain);
-        if !plain.is_empty() {
-            response.to_mut().outcomes[0].body = plain;
-        }
-    }
-    response
-}
 
 /// Whether some bytes begin with ASCII text.
 pub(crate) fn is_text(bytes: &[u8]) -> bool {

@@ -15,6 +15,7 @@ mod suite;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
+use seedstorm_base::credentials::Known;
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::{Span, Time};
@@ -195,6 +196,11 @@ impl Stepper {
         let (run, at) = (self.comparison()?, self.finished_at()?);
         let objection = judge(run).into_iter().find(|it| Some(it.finding.rule) == run.experiment.rule)?;
         Some(Violation { property: objection.finding.rule.name().to_owned(), at, evidence: objection.evidence() })
+    }
+
+    /// Sets the credentials that the run has shown so far, which findings and stored requests must not have.
+    pub fn set_credentials(&mut self, known: Arc<Known>) {
+        self.record.credentials = known;
     }
 
     /// A service has exited, and will be restarted.

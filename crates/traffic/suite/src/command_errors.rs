@@ -50,7 +50,7 @@ impl CommandErrors {
     /// The error of a command with these results and this exit code. It is empty if only the code shows it.
     pub(crate) fn finish(self, results: &Results, code: Option<i32>) -> Option<Reason> {
         let exception = ends_with_exception(&self.tail).then(|| Reason::of_output(&self.tail));
-        let exception = exception.filter(|it| !contains_any(it.message(), &CONSEQUENCES));
+        let exception = exception.filter(|it| !contains_any(&it.message, &CONSEQUENCES));
         let is_usual = |code| {
             USUAL_CODES.contains(&code) || results.exit_codes.contains(&code) || code <= results.counted_failures
         };

@@ -75,7 +75,7 @@ fn error_in(messages: &str) -> Option<Reason> {
     if messages.contains("Error Trace:") {
         return Some(reason_in(messages));
     }
-    let has_words = |it: &Reason| contains_any(&format!(" {} ", it.message().to_lowercase()), &ERROR_WORDS);
+    let has_words = |it: &Reason| contains_any(&format!(" {} ", it.message.to_lowercase()), &ERROR_WORDS);
     let mut own = split_messages(messages).into_iter().filter(|it| it.place().contains("_test.go:"));
     own.find(|it| has_words(it) || it.is_comparison() || it.outage_error().is_some())
 }

@@ -2,8 +2,10 @@
 
 use std::fmt;
 
+use seedstorm_base::shorten::clipped;
+
 use crate::outage::{OutageError, has_status, is_assertion};
-use crate::text::{clipped, contains_any, cut, number_at, plain, starts_with_any};
+use crate::text::{contains_any, cut, number_at, plain, starts_with_any};
 
 /// How many characters of a message are searched for secrets, how many are shown, and how many are searched for errors.
 const KEPT: usize = 2_700;
@@ -28,7 +30,8 @@ const TRAILERS: [&str; 15] = [
 /// Why a test has failed, or was skipped.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Reason {
-    pub(crate) message: String,
+    /// The message, without its place.
+    pub message: String,
     /// A place such as `test_orders.py:7`, or an empty string.
     pub(crate) place: String,
     /// The same for the innermost frame in a file of tests.
@@ -186,12 +189,6 @@ impl Reason {
     #[must_use]
     pub fn place_in_test(&self) -> &str {
         if self.place_in_test.is_empty() { &self.place } else { &self.place_in_test }
-    }
-
-    /// The message, without its place.
-    #[must_use]
-    pub fn message(&self) -> &str {
-        &self.message
     }
 
     /// Whether nothing is known.

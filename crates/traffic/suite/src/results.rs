@@ -2,8 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use seedstorm_base::shorten::clipped;
+
 use crate::reason::Reason;
-use crate::text::{add_line, clipped, plain};
+use crate::text::{add_line, plain};
 
 /// How many tests are kept by name. Beyond that, only failed ones are, up to the second number.
 const MOST_TESTS: usize = 100_000;

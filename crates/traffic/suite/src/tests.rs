@@ -373,7 +373,7 @@ fn a_failed_test_does_not_explain_other_errors_of_the_command() {
         (include_str!("output/unittest.txt").to_owned(), 2, Some("")),
     ] {
         let error = after_exit(reader_of(&output), code).other_error;
-        assert_eq!(error.as_ref().map(Reason::message), expected, "{output}");
+        assert_eq!(error.as_ref().map(|it| &*it.message), expected, "{output}");
     }
 }
 

@@ -17,10 +17,6 @@ pub(crate) fn plain(text: &str) -> String {
     plain
 }
 
-pub(crate) fn clipped(text: &str, most: usize) -> String {
-    text.char_indices().nth(most).map_or_else(|| text.to_owned(), |(end, _)| format!("{}…", &text[..end]))
-}
-
 pub(crate) fn starts_with_any(text: &str, starts: &[&str]) -> bool {
     starts.iter().any(|start| text.starts_with(start))
 }

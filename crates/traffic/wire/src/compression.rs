@@ -23,8 +23,8 @@ pub(crate) fn without_gzip(body: &[u8], most: usize) -> String {
     if body.starts_with(b"\x1f\x8b") { lossy(&start_of(GzDecoder::new(body), most)) } else { lossy(body) }
 }
 
-/// The same without any usual compression.
-pub(crate) fn decompressed(body: &[u8]) -> String {
+/// The start of a body as text, without any usual compression.
+pub fn decompressed(body: &[u8]) -> String {
     let is_binary = |byte: &u8| byte.is_ascii_control() && !byte.is_ascii_whitespace();
     let plain = match body {
         [0x1f, 0x8b, ..] => Vec::new(),

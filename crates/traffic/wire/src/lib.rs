@@ -28,6 +28,7 @@ mod tracker;
 mod value;
 
 pub use call::{Answer, Call, CallKind, Content, Created, Reply, SqlError, Table, TableUse, Write, WriteKind};
+pub use compression::decompressed;
 pub use connection::{Connection, Protocol};
 pub use form::Form;
 pub use frame::{Side, Undecoded};

@@ -1,5 +1,8 @@
 //! Connects the [`Stepper`] of a run to the tests, the services and the proxy.
 
+use std::sync::Arc;
+
+use seedstorm_base::credentials::Known;
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::Span;
 use seedstorm_base::time::Time;
@@ -90,6 +93,13 @@ impl Lifecycle {
     pub fn set_experiment(&mut self, experiment: Experiment) {
         if let Some((stepped, proxy)) = self.stepped.as_mut().zip(self.requests.proxy.as_mut()) {
             stepped.stepper.set_experiment(experiment, proxy);
+        }
+    }
+
+    /// Gives such a run [its credentials](Stepper::set_credentials).
+    pub fn set_credentials(&mut self, known: impl FnOnce() -> Arc<Known>) {
+        if let Some(stepped) = &mut self.stepped {
+            stepped.stepper.set_credentials(known());
         }
     }
 

@@ -122,7 +122,7 @@ impl Suite {
             known.failed |= u64::from(test.status == Status::Failed || hangs);
             known.passed |= u64::from(test.status == Status::Passed);
             if test.status == Status::Skipped && !test.reason.is_empty() {
-                known.skip_reason = Some(test.reason.message().to_owned());
+                known.skip_reason = Some(test.reason.message.clone());
             }
             if hangs {
                 self.fail(command, (&test.name, now), &hang, None);

@@ -107,6 +107,8 @@ impl<P: Copyable> LiveRun for ProgramRun<P> {
     }
 
     fn snapshot(&mut self) -> Result<Box<dyn RunSnapshot>, String> {
+        // Otherwise each copy would decode the same packets.
+        self.context.credentials.decode();
         let copy = self.in_context(|sim| sim.save_nodes(Node::save)).map(|()| self.copy());
         self.sim.nodes().for_each(Node::release_snapshot);
         Ok(Box::new(SavedRun(RefCell::new(copy?))))

@@ -6,6 +6,7 @@ use std::rc::Rc;
 use seedstorm_application::event::Event;
 use seedstorm_application::lifecycle::{FAILOVER, Lifecycle, Purpose, RECOVERY};
 use seedstorm_application::settings::Failover;
+use seedstorm_application::spec::StartUp;
 use seedstorm_application::store::{FAILED_OVER, SERVED_WITHOUT_NODE};
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::{Span, Time};
@@ -48,6 +49,9 @@ impl ProgramOrchestrator {
         RunContext::with(|context| context.obstacles.setting = Some(setting));
         let mut volumes = Volumes::new(volumes);
         volumes.sockets.remembers_ports = cluster.application.shared_settings().measure.is_some();
+        let is_application = cluster.application.start_up == StartUp::Orchestrated
+            && !cluster.application.shared_settings().tests_store();
+        RunContext::with(|context| context.credentials.is_on = is_application);
         let purpose = RunContext::with(|context| context.purpose);
         Self {
             lifecycle: Lifecycle::new(Rc::clone(&cluster.application), plan, purpose),
@@ -99,7 +103,8 @@ impl ProgramOrchestrator {
 impl Orchestrator<Node> for ProgramOrchestrator {
     fn on_fact(&mut self, at: EventContext, fact: &NodeFact) -> bool {
         let NodeFact::Event(event) = fact else { return false };
-        self.lifecycle.on_event(at.now, at.node, event);
+        let hidden = RunContext::with(|context| context.credentials.hide_in_event(event));
+        self.lifecycle.on_event(at.now, at.node, hidden.as_ref().unwrap_or(event));
         if matches!(event, Event::SuiteReady(_)) && self.lifecycle.trial_report().suite_starts_at.is_some() {
             RunContext::with(|context| {
                 context.delays.points.clear();
@@ -133,6 +138,9 @@ impl Orchestrator<Node> for ProgramOrchestrator {
     }
 
     fn on_packet(&mut self, now: Time, transit: &Transit) {
+        if transit.is_departure {
+            RunContext::with(|context| context.credentials.add(&transit.packet));
+        }
         self.lifecycle.on_packet(now, transit);
     }
 
@@ -219,6 +227,7 @@ impl Orchestrator<Node> for ProgramOrchestrator {
         for node in std::mem::take(&mut self.volumes.borrow_mut().due) {
             self.lifecycle.wake_machine(node);
         }
+        self.lifecycle.set_credentials(|| RunContext::with(|context| context.credentials.known()));
         let mut actions = self.lifecycle.act(now).unwrap_or_else(|mistake| {
             self.report_trial();
             give_up(mistake)

@@ -130,8 +130,9 @@ impl ProgramRunner {
         // If a program cannot start, this is called again with other plans.
         let run_once = |plan: FaultPlan, options: RunOptions<'_>| {
             let (same_plan, stop) = (plan.clone(), options.stop);
-            let context = run::context_for(scenario, &plan, &options);
-            let (mut result, context) = match prepared.take() {
+            let (context, is_captured) =
+                (run::context_for(scenario, &plan, &options), options.inspection.capture.is_some());
+            let (mut result, mut context) = match prepared.take() {
                 Some(Prepared::Simulated(simulated)) => *simulated,
                 Some(Prepared::Typed(typed)) => context.enter(|| typed.run(scenario, plan, options)),
                 None => context.enter(|| self.typed.run(scenario, plan, options)),
@@ -140,6 +141,11 @@ impl ProgramRunner {
                 && !is_for_profile(&same_plan)
             {
                 run::confirm(computation, first, (self.typed, scenario, same_plan), stop)?;
+            }
+            if let Ok(RunResult { outcome, .. }) = &mut result
+                && (is_captured || outcome.failure().is_some())
+            {
+                outcome.credentials = context.credentials.known();
             }
             run::add_findings(&context, &mut result, &|| self.node_names(scenario));
             missing_features.set(unsupported::note(&context.unsupported).filter(|_| result.is_ok()));

@@ -12,14 +12,14 @@ use seedstorm_application::secrets::Secrets;
 use seedstorm_application::store::phrases_in;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Time;
-use seedstorm_kernel::{capture, logs};
+use seedstorm_kernel::capture;
 use seedstorm_model::process::anchor::Mark;
 use seedstorm_model::process::capture::NodeEvent;
 use seedstorm_search::anchors::Anchors;
 
 use self::exit_message::OwnOutput;
 use self::panics::Panics;
-use crate::context::boot_events;
+use crate::context::{RunContext, boot_events};
 use crate::facts::fact::{Fact, NodeFact, Pattern};
 use crate::facts::reports::{self, Reports};
 
@@ -118,7 +118,7 @@ impl Log {
     fn read_line(&mut self, line: &[u8], (now, node): (Time, NodeId)) {
         let text = || String::from_utf8_lossy(&line[..line.len().min(LINE)]).trim_end_matches(['\r', '\n']).to_owned();
         let text = || self.secrets.mask(&text());
-        logs::reader().into_iter().for_each(|read| read(capture::turn_start().unwrap_or(now), node, &text()));
+        RunContext::log(capture::turn_start().unwrap_or(now), node, text);
         boot_events::report(|| NodeEvent::Line(text()));
         reports::in_output(line).into_iter().for_each(|report| self.report(report, now));
     }

@@ -22,7 +22,7 @@ use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_machine::alarm::Alarm;
 use seedstorm_machine::files::{Files, Tree};
 use seedstorm_machine::net::{Misses, Segment, Sent};
-use seedstorm_model::process::capture::NodeEvent;
+use seedstorm_model::process::capture::{NodeEvent, Packet};
 use seedstorm_model::process::os::{Condition, Strike};
 use seedstorm_model::process::{DiskError, FaultPoints, Io, Process, WriteId};
 use seedstorm_model::property::Evidence;
@@ -91,6 +91,7 @@ struct TurnOutput {
     /// The entries of the plan that have delayed their first segment between its processes.
     effective_delays: Vec<u32>,
     has_loopback_data: bool,
+    loopback_packets: Vec<Packet>,
     misses: Misses,
     next_turn: Option<u64>,
     ended: Option<ProgramExit>,
@@ -175,6 +176,7 @@ impl TurnInput {
             sent,
             effective_delays: server.sockets().take_effective_delays(),
             has_loopback_data: std::mem::take(&mut server.world().has_loopback_data),
+            loopback_packets: std::mem::take(&mut server.world().loopback_packets),
             misses: std::mem::take(&mut server.sockets().misses),
             next_turn,
             ended: server.exit(),
@@ -199,6 +201,8 @@ impl TurnOutput {
             if self.has_loopback_data {
                 context.loopback.add(io.me(), io.true_time());
             }
+            self.loopback_packets.iter().for_each(|packet| context.credentials.add(packet));
+            context.credentials.release_lines(io.true_time());
             context.has_volume_traffic |= self.volumes.is_communication();
             let (causality, at) = (&mut context.causality, io.true_time() + self.time_ahead);
             for (_, segment) in &self.sent {

@@ -1,5 +1,6 @@
 //! Prepares the context of one run, and adds to the result what the run has collected there.
 
+use std::borrow::Cow;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use seedstorm_application::large_suite::LargeSuite;
@@ -19,6 +20,7 @@ use seedstorm_model::process::anchor::Route;
 use seedstorm_search::route::{self, Recorder};
 
 use crate::context::RunContext;
+use crate::context::credentials::RunCredentials;
 use crate::context::loops::Computation;
 use crate::context::restarts::Schedule;
 use crate::context::{environment, full_disks, unsupported};
@@ -47,8 +49,11 @@ pub(crate) fn context_for(scenario: &Scenario, plan: &FaultPlan, options: &RunOp
     }
     let restart_schedule = Schedule::of(scenario, plan);
     let route = route::is_requested(plan).then(Recorder::default);
+    let mut credentials = RunCredentials::default();
+    credentials.is_interactive = visitor.is_some();
     RunContext {
         is_plain: options.plain,
+        credentials,
         has_roles: plan.timeline.iter().any(|entry| matches!(entry.who, Target::Role(_))),
         short_turns_from: short_turns_from(plan),
         forks,
@@ -80,8 +85,20 @@ fn without_payload(record: &Record) -> Record {
     }
 }
 
+/// A record without the credentials that its run has shown so far. What it quotes of a program is in quotes or a URL.
+fn without_credentials(record: &Record) -> Cow<'_, Record> {
+    let mut record = Cow::Borrowed(record);
+    if record.detail.contains(['"', '?', '/']) {
+        RunContext::with(|context| context.credentials.hide(&mut record.to_mut().detail));
+    }
+    record
+}
+
 /// Masks the secrets of a scenario in the trace of its run, which shows the bytes that programs send.
 pub(crate) fn mask_trace(scenario: &Scenario, options: &mut RunOptions<'_>) -> Result<(), ScenarioError> {
+    if let Some(mut tracer) = options.tracer.take() {
+        options.tracer = Some(Box::new(move |record: &Record| tracer(&without_credentials(record))));
+    }
     if let Some(mut tracer) = options.tracer.take_if(|_| stored::is_stepped(scenario)) {
         options.tracer = Some(Box::new(move |record: &Record| tracer(&without_payload(record))));
     }

@@ -84,11 +84,10 @@ impl Observer for NodeWorld {
     fn record_call(&mut self, now: u64, call: String) {
         let call = self.log.secrets.mask(&call);
         let (me, now) = (self.sockets.me(), now + self.lag);
-        if self.rules.is_traced
-            && let Some(read) = logs::reader()
-        {
+        if self.rules.is_traced {
             let in_turn = |start: Time| Time((start.0 + now).saturating_sub(self.sockets.now));
-            read(seedstorm_kernel::capture::turn_start().map_or(Time(now), in_turn), me, &excerpt(&call, 0));
+            let at = seedstorm_kernel::capture::turn_start().map_or(Time(now), in_turn);
+            RunContext::log(at, me, || excerpt(&call, 0));
         }
         RunContext::with(|context| {
             if let Some(calls) = &mut context.calls {

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use super::Element;
 use super::search::{Search, Trials, with_fresh_seeds};
+use seedstorm_base::credentials::HIDDEN;
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_kernel::sim::{DIAGNOSIS, Failure, FailureKind};
 use seedstorm_model::failure::{BACKGROUND, FailureCause, has_wording_of_0_3};
@@ -27,7 +28,8 @@ pub(super) fn has_same_reason(one: &Failure, other: &Failure) -> bool {
 fn words(failure: &Failure) -> BTreeSet<&str> {
     let is_reason = |name: &str| !DIAGNOSIS.contains(&name) && !BACKGROUND.contains(&name);
     let reasons = failure.evidence.details().filter(|(name, _)| is_reason(name));
-    let words = reasons.flat_map(|(_, text)| text.split(|char: char| !char.is_alphanumeric()));
+    let words = reasons.flat_map(|(_, text)| text.split(HIDDEN));
+    let words = words.flat_map(|text| text.split(|char: char| !char.is_alphanumeric()));
     words.filter(|word| !word.is_empty() && word.chars().all(char::is_alphabetic)).collect()
 }
 

@@ -94,9 +94,13 @@ impl AccountRecorder {
         let mut account = recorder.finish_run([plan, &outcome.plan], &runner.node_names(scenario));
         account.add_delays(&outcome.delays, plan);
 
-        for entry in account.entries.iter_mut().filter(|_| !secrets.is_empty()) {
+        // The account has not seen the connections within one process, but the run knows their credentials.
+        for entry in &mut account.entries {
             for text in entry.details.iter_mut().chain([&mut entry.text, &mut entry.outcome]) {
-                *text = secrets.mask(text);
+                if !secrets.is_empty() {
+                    *text = secrets.mask(text);
+                }
+                *text = outcome.credentials.hide_values(text);
             }
         }
         account

@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use seedstorm_account::{Account, Entry, Kind, TestRun};
 use seedstorm_application::secrets::Secrets;
 use seedstorm_application::stored;
+use seedstorm_base::credentials::Known;
 use seedstorm_campaign::campaign::answer::SourceExcerpt;
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_suite::Reason;
@@ -24,11 +25,16 @@ const LONGEST_LINE: usize = 200;
 const SKIPPED: [&str; 5] = ["node_modules", "site-packages", "target", "vendor", "__pycache__"];
 
 /// The code around the line at which a test has failed, without secrets.
-pub(super) fn of_test(scenario: &Scenario, test: &TestRun, account: &Account) -> Option<SourceExcerpt> {
+pub(super) fn of_test(
+    (scenario, credentials): (&Scenario, &Known),
+    test: &TestRun,
+    account: &Account,
+) -> Option<SourceExcerpt> {
     let project = stored::read(&scenario.params).ok()?.project?;
     let secrets = Secrets::of_scenario(scenario);
     let place = if test.name.is_some() { test.place.clone() } else { place_in_output(test, account) };
-    find(Path::new(&project), &place, test.name.as_deref().unwrap_or_default(), &|text| secrets.mask(text))
+    let mask = |text: &str| credentials.hide_values(&secrets.mask(text));
+    find(Path::new(&project), &place, test.name.as_deref().unwrap_or_default(), &mask)
 }
 
 /// Where a command has failed whose single tests are not known.

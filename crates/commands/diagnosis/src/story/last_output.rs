@@ -45,8 +45,8 @@ pub(super) fn complete(answer: &mut Answer, violation: &Violation, account: &Acc
 /// Whether the last output has more than this error: a later message, or the end of a line that the log has shortened.
 fn says_more(log: &str, last_output: &str, error: &str) -> bool {
     let last = Reason::of_output(&last_output.replace("; ", "\n"));
-    let is_message = |line: &str| !line.starts_with([' ', '\t']) && line.trim_end().ends_with(last.message());
-    log.ends_with('…') || !error.contains(last.message()) && log.lines().any(is_message)
+    let is_message = |line: &str| !line.starts_with([' ', '\t']) && line.trim_end().ends_with(&last.message);
+    log.ends_with('…') || !error.contains(&last.message) && log.lines().any(is_message)
 }
 
 /// The uncaught error at the end of a log, or else the whole lines of which `last_output` is the end.
@@ -56,8 +56,8 @@ fn in_log(log: &str, last_output: &str) -> Option<(Label, String)> {
         return None;
     }
     let reason = Reason::of_output(log);
-    let is_error = ["Error", "Exception", "panic"].iter().any(|word| reason.message().contains(word));
-    if !reason.place().is_empty() || is_error && !last_output.contains(reason.message()) {
+    let is_error = ["Error", "Exception", "panic"].iter().any(|word| reason.message.contains(word));
+    if !reason.place().is_empty() || is_error && !last_output.contains(&reason.message) {
         return Some((Label::Reason, reason.to_string()));
     }
     let lines: Vec<&str> = log.lines().map(str::trim).collect();

@@ -12,13 +12,15 @@ use super::Sockets;
 use super::segment::{Link, Segment};
 use super::socket::Kind;
 
-/// What happens to a segment on a connection between processes.
+/// What happens to a segment that a machine sends to itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Passage {
     /// It is sent.
     Departure,
     /// It reaches the other socket.
     Arrival,
+    /// It arrives at once, because its connection is not exposed, as one within a process is.
+    Unexposed,
 }
 
 /// A connection that a program has just begun to open to its own machine.
@@ -200,6 +202,7 @@ impl Sockets {
         observe: &mut dyn FnMut(Passage, &Segment),
     ) -> Option<Segment> {
         let Some(link) = segment.link().filter(|link| self.loopback.connections.contains(&link.connection)) else {
+            observe(Passage::Unexposed, &segment);
             return Some(segment);
         };
         observe(Passage::Departure, &segment);

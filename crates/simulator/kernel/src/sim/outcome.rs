@@ -1,6 +1,7 @@
 //! The result of a run: plain data, without the protocol's types.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use seedstorm_model::fault::trigger::{Occurrences, Unreached};
 use seedstorm_model::process::jitter::Delay;
@@ -14,6 +15,7 @@ use super::network::Network;
 use super::phases::PhaseState;
 use super::trace::EventLog;
 use super::{MessageStats, Sim};
+use seedstorm_base::credentials::Known;
 use seedstorm_base::ids::{NodeSet, OpId};
 use seedstorm_base::rng::Digest;
 use seedstorm_base::time::{Span, Time};
@@ -91,6 +93,9 @@ pub struct Outcome {
     /// The most TCP ports on which the programs of one machine have listened at once.
     #[serde(skip)]
     pub most_listeners: usize,
+    /// The credentials that the programs of an application have sent, if the run has failed or was captured.
+    #[serde(skip)]
+    pub credentials: Arc<Known>,
     /// How many faults of each kind were planned, and how many of them took effect.
     pub ledger: FaultCoverage,
     /// In a run of programs, the longest fault that took effect.
@@ -269,6 +274,7 @@ impl Outcome {
             unconnected: false,
             unused_services: Vec::new(),
             most_listeners: 0,
+            credentials: Arc::default(),
             longest_fault: None,
             ledger: FaultCoverage::default(),
             points: BTreeMap::new(),

@@ -2,6 +2,7 @@
 
 use regex_lite::Captures;
 
+use super::hidden::reduced;
 use super::test_case::{group, regex};
 
 /// Matches a failed `assert` of glibc. The numbers in its expression are source code, and not values.
@@ -42,12 +43,16 @@ const SETTING: &str = r"\b(?:error|err|event|message|msg|reason)=(?<text>\S*)|\w
 
 /// The words of a message without its times, ids, other numbers and quoted values. `None` if none are left.
 pub(super) fn constant_words(message: &str) -> Option<String> {
+    Some(reduced(message, words_of)).filter(|words| !words.is_empty())
+}
+
+fn words_of(message: &str) -> String {
     if let Some(assertion) = regex(C_ASSERTION).captures(message) {
         let function = group(&assertion, "function").rsplit(": ").next().unwrap_or_default();
-        return Some(format!("{function}: {}", group(&assertion, "expression")));
+        return format!("{function}: {}", group(&assertion, "expression"));
     }
     if message.starts_with(PYTHON_ASSERTION) {
-        return Some(message.to_owned());
+        return message.to_owned();
     }
     let quotes_names = regex(QUOTES_NAMES).is_match(message);
     // A line of JSON is no collection of values.
@@ -62,7 +67,7 @@ pub(super) fn constant_words(message: &str) -> Option<String> {
     let text = regex(SETTING).replace_all(&text, " $text ");
     let text = regex(VALUES).replace_all(&text, constant_part);
     let words: Vec<&str> = text.split(|char: char| !char.is_alphabetic()).filter(|word| !word.is_empty()).collect();
-    (!words.is_empty()).then(|| words.join(" "))
+    words.join(" ")
 }
 
 /// Replaces an id in base64 with a number. Unlike most words and paths, it has digits and letters in both cases.

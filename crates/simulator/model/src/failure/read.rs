@@ -2,6 +2,7 @@
 //!
 //! The sentences in this file are those of released versions. They must not change with the ones that are written.
 
+use super::hidden::agree;
 use super::{CRASHED_IN, Crash, Exit, FailureCause, Symptom, TestCase, signal_number};
 use crate::evidence::{CAUSE, Evidence, without_some};
 
@@ -149,7 +150,7 @@ impl FailureCause {
             (old, _) => old.is_none(),
         };
         let (old_message, new_message) = (old.take_message(), new.take_message());
-        let is_same_message = old_message.is_none() || old_message == new_message;
+        let is_same_message = old_message.is_none_or(|old| new_message.is_some_and(|new| agree(&old, &new)));
         matches!(old, Self::Other { .. }) || old == new && is_same_case && is_same_message && is_same_crash
     }
 

@@ -9,7 +9,10 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
 use regex_lite::{Captures, Regex};
+use seedstorm_base::credentials::Known;
 use serde::{Deserialize, Serialize};
+
+use super::hidden::{agree, reduced};
 
 /// Matches colour codes, carriage returns, and the lines in which a program reports its assertions to seedstorm.
 const NOISE: &str = r#"(?m)\x1b\[[\d;]*[A-Za-z]|\r|^\{ ?"(?:seedstorm"|antithesis_).*"#;
@@ -178,20 +181,29 @@ impl TestCase {
                 test: String::new(),
                 error: if is_assertion { "" } else { error }.to_owned(),
                 frames: own_frames(group(&report, "stack"), format),
-                message: without_values(group(&report, "message")),
+                message: reduced(group(&report, "message"), without_values),
             })
         })
+    }
+
+    /// Replaces the credentials in its message and in its lines of code.
+    pub fn hide(&mut self, known: &Known) {
+        self.message = known.hide_words(&self.message);
+        for frame in &mut self.frames {
+            frame.code = known.hide_values(&frame.code);
+        }
     }
 
     /// Whether `now` may be this case in code that has been edited since, so that its lines have moved.
     pub(super) fn recurs_as(&self, now: &Self) -> bool {
         let is_same_place = |(old, new): (&Frame, &Frame)| {
-            let is_recognized = !old.code.is_empty() || old.line == new.line || self.message == now.message;
-            old.file == new.file && old.code == new.code && is_recognized
+            let is_recognized = !old.code.is_empty() || old.line == new.line || agree(&self.message, &now.message);
+            old.file == new.file && agree(&old.code, &new.code) && is_recognized
         };
         self.test == now.test
             && self.error == now.error
-            && self.decisive_message() == now.decisive_message()
+            && self.frames.is_empty() == now.frames.is_empty()
+            && (!self.frames.is_empty() || agree(&self.message, &now.message))
             && self.frames.iter().zip(&now.frames).all(is_same_place)
     }
 

@@ -10,7 +10,7 @@ use super::{ANSWER_WITHIN, PATIENCE, Phase, Stage, Stepper};
 use crate::experiment::InTest;
 use crate::experiment::Procedure;
 use crate::record::{Activity, SeenError, Step, is_http, is_mutating};
-use crate::script::{LONGEST_REQUEST, Request};
+use crate::script::Request;
 use crate::success::Said;
 
 /// The first writes of a step are delayed, to learn whether its answer waits for them.
@@ -62,7 +62,6 @@ impl Stepper {
                     self.note_other_work(&seen, proxy);
                 }
                 self.keep_text(&seen, proxy);
-                self.note_credentials(&seen, &reply, proxy);
                 // The test reads at once a response that the proxy cannot hold.
                 if self.step().is_some_and(|step| step.request.id == seen.id && !step.is_http1()) {
                     proxy.set_open_request(None);
@@ -137,14 +136,6 @@ impl Stepper {
             let recorded = Some(step.nth);
             step.text = text.filter(|text| !has_secret(text)).map(|it| Arc::new(Request { recorded, ..it }));
         }
-    }
-
-    fn note_credentials(&mut self, seen: &SeenCall, reply: &Reply, proxy: &Proxy) {
-        let (known, request) =
-            (Arc::make_mut(&mut self.record.credentials), proxy.bytes_of(seen.id).unwrap_or_default());
-        known.add_from_head(&request);
-        known.add_from(&String::from_utf8_lossy(&request[..request.len().min(LONGEST_REQUEST)]));
-        known.add_from(reply.body.as_deref().unwrap_or_default());
     }
 
     /// The step that a request would begin now.
