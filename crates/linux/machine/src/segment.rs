@@ -11,9 +11,10 @@ use seedstorm_model::process::capture::{Packet, PacketContent};
 use seedstorm_model::process::os::MessagePlace;
 
 /// How a node is reached.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Way {
     /// By the network, with IPv4.
+    #[default]
     Network,
     /// By its own loopback interface.
     Loopback(Family),
@@ -39,7 +40,7 @@ pub enum Family {
 }
 
 /// One direction of a connection. Both have the number that the side that opened it has drawn.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Link {
     /// The number of the connection.
     pub connection: u64,

@@ -165,9 +165,10 @@ pub(crate) struct ErrorResponse {
 }
 
 /// What the proxy does with the segments of a connection.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum Mode {
     /// They pass unchanged.
+    #[default]
     Watching,
     /// The proxy acknowledges them, and sends their data on in segments of its own.
     Relaying,
@@ -181,7 +182,7 @@ pub(crate) enum Mode {
     Borrowed,
 }
 
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(crate) struct Connection {
     pub(crate) caller: NodeId,
     pub(crate) callee: NodeId,
@@ -219,32 +220,8 @@ pub(crate) struct Connection {
 
 impl Connection {
     pub(crate) fn new(id: u64, [caller, callee]: [NodeId; 2], ports: [u16; 2], way: Way) -> Self {
-        Self {
-            caller,
-            callee,
-            ports,
-            way,
-            origin: Origin::Program,
-            mode: Mode::Watching,
-            client: Endpoint::new(id, true),
-            server: Endpoint::new(id, false),
-            requests: Requests::default(),
-            replies: Replies::default(),
-            decoder: wire::Connection::default(),
-            tracker: CallTracker::default(),
-            calls: VecDeque::new(),
-            keep_alive: KeepAlive::default(),
-            error: ErrorResponse::default(),
-            to_duplicate: None,
-            is_stepped: false,
-            is_of_server: false,
-            has_declined_tls: false,
-            is_subscriber: false,
-            has_worked: false,
-            is_replication: false,
-            is_held: false,
-            is_caller_gone: false,
-        }
+        let (client, server) = (Endpoint::new(id, true), Endpoint::new(id, false));
+        Self { caller, callee, ports, way, client, server, ..Self::default() }
     }
 
     /// The number that the client has given it.

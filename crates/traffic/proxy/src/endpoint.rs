@@ -27,9 +27,10 @@ impl Item {
     }
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum State {
     /// The server's machine has not answered the SYN.
+    #[default]
     Opening,
     /// The last step of the handshake is missing, so the server's program knows nothing of the connection.
     HalfOpen,
@@ -39,7 +40,7 @@ pub(crate) enum State {
     Closed,
 }
 
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(crate) struct Endpoint {
     /// The direction to the program.
     pub(crate) link: Link,
@@ -62,19 +63,8 @@ pub(crate) struct Endpoint {
 
 impl Endpoint {
     pub(crate) fn new(connection: u64, is_back: bool) -> Self {
-        Self {
-            link: Link { connection, token: 0, is_back },
-            state: State::Opening,
-            next_in: 1,
-            early: BTreeMap::new(),
-            next_out: 1,
-            acknowledged: 1,
-            echo: 0,
-            owes_ack: false,
-            is_full: false,
-            has_sent_end: false,
-            has_got_end: false,
-        }
+        let link = Link { connection, token: 0, is_back };
+        Self { link, next_in: 1, next_out: 1, acknowledged: 1, ..Self::default() }
     }
 
     /// Whether the program's machine has a socket for it.

@@ -8,9 +8,10 @@ use seedstorm_wire::{Call, Protocol, Reply, Undecoded};
 pub struct CallId(pub u64);
 
 /// Who has sent a request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Origin {
     /// A program.
+    #[default]
     Program,
     /// The proxy, as a copy of this request or beside it.
     CopyOf(CallId),
