@@ -287,8 +287,8 @@ impl History {
     /// that no command has raced, and what keeps a route from being judged.
     fn judge(&mut self, routes: &mut Vec<WriteRoute>, pairs_left: Option<&BTreeSet<u64>>) {
         for route in routes.iter_mut() {
-            let is_final =
-                pairs_left.is_some() && (!self.is_unfinished || route.obstacle.is_some_and(|it| !it.is_partial()));
+            let is_finished = !self.is_unfinished && route.not_judged != Some(Unjudged::PairsLeft);
+            let is_final = pairs_left.is_some() && (is_finished || route.obstacle.is_some_and(|it| !it.is_partial()));
             let earlier = self.judged.remove(&route.route).filter(|_| !is_final);
             if let Some(earlier) = earlier.filter(|earlier| earlier.not_judged < route.not_judged) {
                 (route.not_judged, route.by_earlier_commands) = (earlier.not_judged, earlier.by_earlier_commands);

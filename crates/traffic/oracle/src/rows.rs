@@ -37,6 +37,8 @@ pub(crate) struct Rows {
     pub(crate) unkeyed: Vec<Row>,
     /// The columns of its key.
     pub(crate) key: Vec<Arc<str>>,
+    /// Whether one of its keys is a known credential, as the `id` of a session may be.
+    pub(crate) has_credential_as_key: bool,
 }
 
 /// What a script has read.
@@ -105,16 +107,19 @@ impl Rows {
 
     /// The key of a row as a cell stores it.
     pub(crate) fn stored_key(&self, key: &str) -> String {
-        self.key.iter().find(|it| is_secret_name(it)).map_or_else(|| key.to_owned(), |column| with_hashes(column, key))
+        let column = self.key.iter().map(|it| &**it).find(|it| is_secret_name(it));
+        column
+            .or(self.has_credential_as_key.then_some("token"))
+            .map_or_else(|| key.to_owned(), |it| with_hashes(it, key))
     }
 
     /// Returns `None` if the rows are not known by their keys.
     #[expect(clippy::option_option, reason = "the row may be missing too")]
     fn get(&self, stored_key: &str) -> Option<Option<&Row>> {
         let rows = self.by_key.as_ref()?;
-        let is_secret = self.key.iter().any(|column| is_secret_name(column));
-        let mut hashed = rows.iter().take_while(|_| is_secret);
-        Some(rows.get(stored_key).or_else(|| hashed.find(|(key, _)| self.stored_key(key) == stored_key).map(|it| it.1)))
+        let is_meant = |key: &str| self.stored_key(key) == stored_key || hashed(key) == stored_key;
+        let mut candidates = rows.iter().take_while(|_| stored_key.contains("<hidden:"));
+        Some(rows.get(stored_key).or_else(|| candidates.find(|(key, _)| is_meant(key)).map(|it| it.1)))
     }
 }
 
@@ -324,6 +329,14 @@ mod tests {
             let cell = Cell { table: "t".into(), place: Place::Count, before, is_number: true, is_hashed: true };
             assert_eq!(state.value_in(&cell, column, value), expected);
         }
+    }
+
+    #[test]
+    fn a_key_that_is_a_credential_is_stored_as_its_hash() {
+        let by_key = Some([("x7Kp2mQ9vLs4".to_owned(), Row::new())].into());
+        let rows = Rows { by_key, has_credential_as_key: true, ..Rows::default() };
+        let stored = rows.stored_key("x7Kp2mQ9vLs4");
+        assert!(stored == hashed("x7Kp2mQ9vLs4") && rows.get(&stored).flatten().is_some());
     }
 
     #[test]

@@ -207,7 +207,11 @@ impl Stepper {
                 Some(false)
             }
             _ => {
-                let played = player.into_played(&self.record.steps[0].activity.calls);
+                let mut played = player.into_played(&self.record.steps[0].activity.calls);
+                for rows in played.state.tables.values_mut() {
+                    let mut keys = rows.by_key.iter().flat_map(|all| all.keys());
+                    rows.has_credential_as_key = keys.any(|key| self.record.credentials.hide_values(key) != *key);
+                }
                 self.record.steps[0].answer = played.said.first().map(|said| said.answer);
                 self.record.played = Some(played);
                 return true;
