@@ -3,6 +3,8 @@
 use std::fmt::Write;
 use std::path::Path;
 
+use seedstorm::rng::{RngKey, Seed};
+
 use super::kinds::sequence;
 use crate::lab::{ProgramOutput, Sandbox};
 use crate::require::require;
@@ -49,6 +51,47 @@ fn many_concurrent_appends_to_one_key_get_a_verdict() {
     if require(file) {
         let said = Sandbox::new().run(&["history", file, "--no-explanation"]);
         assert_eq!(said.code, 0, "{}{}", said.out, said.err);
+    }
+}
+
+/// Ten clients append to one key and read it. Each operation takes effect at a random time between its two events.
+fn concurrent_appends(seed: u64) -> String {
+    let (mut history, mut stored) = (String::new(), String::new());
+    let mut clients: [Option<(&str, String, bool)>; 10] = Default::default();
+    for step in 0..500 {
+        let bits = RngKey::new(Seed(seed)).fold_in_str(&step.to_string()).bits();
+        let client = (bits % 10) as usize;
+        let mut record = |kind: &str, f: &str, value: &str| {
+            writeln!(history, r#"{{:process {client}, :type :{kind}, :f :{f}, :key "0", :value "{value}"}}"#).unwrap();
+        };
+        clients[client] = match clients[client].take() {
+            None => {
+                let (f, value) =
+                    if bits / 10 % 3 == 0 { ("get", String::new()) } else { ("append", format!("{step};")) };
+                record("invoke", f, &value);
+                Some((f, value, false))
+            }
+            Some(("get", _, false)) => Some(("get", stored.clone(), true)),
+            Some((f, value, false)) => {
+                stored += &value;
+                Some((f, value, true))
+            }
+            Some((f, value, true)) => {
+                record("ok", f, &value);
+                None
+            }
+        };
+    }
+    history
+}
+
+#[test]
+fn generated_concurrent_appends_get_the_right_verdict() {
+    for seed in 0..3 {
+        let history = concurrent_appends(seed);
+        gives(&history, &["--no-explanation"], 0, &[]);
+        let late_read = |kind| format!("{{:process 10, :type :{kind}, :f :get, :key \"0\", :value \"\"}}\n");
+        gives(&(history + &late_read("invoke") + &late_read("ok")), &["--no-explanation"], 1, &[]);
     }
 }
 

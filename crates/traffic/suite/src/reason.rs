@@ -38,6 +38,8 @@ pub struct Reason {
     place_in_test: String,
     /// Whether a hook has seen the error as an uncaught exception.
     was_uncaught: bool,
+    /// The outage that the message named before its credentials were hidden.
+    unmasked_outage: Option<OutageError>,
 }
 
 impl fmt::Display for Reason {
@@ -127,7 +129,7 @@ impl Reason {
                 place = found;
             }
         }
-        Self { message: clipped(&joined, KEPT), place, place_in_test, was_uncaught: false }
+        Self { message: clipped(&joined, KEPT), place, place_in_test, ..Self::default() }
     }
 
     /// Reads what a runner has printed about one failed test.
@@ -211,7 +213,13 @@ impl Reason {
     /// The kind of its error, if an outage could have caused that in a correct program.
     #[must_use]
     pub fn outage_error(&self) -> Option<OutageError> {
-        OutageError::of(&clipped(&self.message, CLASSIFIED))
+        self.unmasked_outage.or_else(|| OutageError::of(&clipped(&self.message, CLASSIFIED)))
+    }
+
+    /// The message, for hiding its credentials. That does not change the [outage](Self::outage_error) that it names.
+    pub fn message_to_mask(&mut self) -> &mut String {
+        self.unmasked_outage = self.outage_error();
+        &mut self.message
     }
 
     /// Whether it says that a response had this HTTP status.

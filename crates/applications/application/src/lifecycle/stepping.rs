@@ -96,9 +96,11 @@ impl Lifecycle {
         }
     }
 
-    /// Gives such a run [its credentials](Stepper::set_credentials).
+    /// Passes [the known credentials](Stepper::set_credentials) to the stepper, if the run has one.
     pub fn set_credentials(&mut self, known: impl FnOnce() -> Arc<Known>) {
         if let Some(stepped) = &mut self.stepped {
+            // While the stepper shares the old values, adding one would copy them all.
+            stepped.stepper.set_credentials(Arc::default());
             stepped.stepper.set_credentials(known());
         }
     }

@@ -18,8 +18,8 @@ use seedstorm_yaml::tree::{Kind, Node, Style, Tag, Variables, typed};
 /// `-e` gives a value to a property of these contexts, as in `-e matrix.postgres=16`.
 const SETTABLE: [&str; 7] = ["github.", "inputs.", "matrix.", "needs.", "runner.", "steps.", "strategy."];
 
-/// The commit for which a job seems to run. That of the checkout would give each commit other runs. The branch is not
-/// `main`, because workflows choose their production settings by that name.
+/// The commit for which a job seems to run. With the real one, seeds would produce different runs after each commit.
+/// The branch is not `main`, because workflows choose their production settings by that name.
 const SHA: &str = "0123456789abcdef0123456789abcdef01234567";
 const BRANCH: &str = "seedstorm";
 const OWNER: &str = "seedstorm";

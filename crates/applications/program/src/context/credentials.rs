@@ -15,7 +15,7 @@ use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::logs;
 use seedstorm_model::process::capture::{Packet, PacketContent};
-use seedstorm_suite::TestProgress;
+use seedstorm_suite::{Reason, TestProgress};
 use seedstorm_wire::{Connection, Message, Protocol, Side};
 
 /// Most runs quote nothing, so packets are decoded only on demand, or when they take this much memory.
@@ -47,7 +47,7 @@ pub(crate) struct RunCredentials {
 }
 
 impl RunCredentials {
-    /// A program has sent a packet, to another machine or within its own.
+    /// A program or the proxy has sent a packet. Its connection and number are those that a capture shows.
     pub(crate) fn add(&mut self, packet: &Packet) {
         let length = match &packet.content {
             _ if !self.is_on => return,
@@ -129,8 +129,8 @@ impl RunCredentials {
                 let report = &mut *end.tests;
                 let of_tests = report.tests.iter_mut().map(|test| &mut test.reason);
                 let reasons = of_tests.chain(&mut report.skipped).chain(&mut report.other_error);
-                texts.extend(reasons.map(|reason| &mut reason.message));
-                texts.extend([&mut end.last_output, &mut end.error.message]);
+                texts.extend(reasons.map(Reason::message_to_mask));
+                texts.extend([&mut end.last_output, end.error.message_to_mask()]);
             }
             EndlessLoop(program) => texts.push(&mut program.last_output),
             Exited(end) => texts.extend([&mut end.last_output, &mut end.message]),
@@ -138,7 +138,7 @@ impl RunCredentials {
             Event::TestProgress(changes) => {
                 for change in changes {
                     if let TestProgress::Ended(test) = change {
-                        texts.push(&mut test.reason.message);
+                        texts.push(test.reason.message_to_mask());
                     }
                 }
             }
@@ -169,7 +169,6 @@ mod tests {
     use std::cell::RefCell;
 
     use seedstorm_application::event::CommandEnd;
-    use seedstorm_suite::Reason;
 
     use super::*;
 
@@ -200,6 +199,15 @@ mod tests {
         let end = CommandEnd { last_output: output.into(), error: Reason::of_output(output), ..CommandEnd::default() };
         let event = credentials.hide_in_event(&Event::CommandEnded(end)).unwrap();
         assert!(!format!("{event:?}").contains("issued"), "{event:?}");
+    }
+
+    #[test]
+    fn an_outage_is_recognised_although_its_error_is_hidden() {
+        let credentials = &mut RunCredentials { is_on: true, ..RunCredentials::default() };
+        let error = Reason::of_output("AssertionError: {'auth': 'Service Unavailable'}");
+        let event = credentials.hide_in_event(&Event::CommandEnded(CommandEnd { error, ..CommandEnd::default() }));
+        let Some(Event::CommandEnded(CommandEnd { error, .. })) = event else { panic!("{event:?}") };
+        assert!(error.message.contains(HIDDEN) && error.outage_error().is_some(), "{error:?}");
     }
 
     #[test]

@@ -22,10 +22,17 @@ pub(crate) fn first_call(runner: &dyn Runner, scenario: &Scenario, plan: &FaultP
             ..RunContext::default()
         };
         let (_, context) = context.enter(|| runner.run(scenario, plan.clone(), RunOptions::default()));
-        context.calls.unwrap_or_default()
+        (context.calls.unwrap_or_default(), context.credentials)
     };
-    let (first, second) = (record(false), record(true));
+    let mut runs = [record(false), record(true)];
+    let [(first, _), (second, _)] = &runs;
     let index = (0..first.len().max(second.len())).find(|&index| first.get(index) != second.get(index))?;
+    for (calls, credentials) in &mut runs {
+        if let Some(call) = calls.get_mut(index) {
+            credentials.hide(&mut call.text);
+        }
+    }
+    let [(first, _), (second, _)] = &runs;
     let both: [Option<&RecordedCall>; 2] = [first.get(index), second.get(index)];
     let at = both.iter().flatten().map(|call| call.at).min()?;
     let happened = match both {

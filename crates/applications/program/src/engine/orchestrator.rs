@@ -138,9 +138,6 @@ impl Orchestrator<Node> for ProgramOrchestrator {
     }
 
     fn on_packet(&mut self, now: Time, transit: &Transit) {
-        if transit.is_departure {
-            RunContext::with(|context| context.credentials.add(&transit.packet));
-        }
         self.lifecycle.on_packet(now, transit);
     }
 
@@ -153,6 +150,12 @@ impl Orchestrator<Node> for ProgramOrchestrator {
     }
 
     fn on_message(&mut self, at: Time, nodes: [NodeId; 2], is_departure: bool, segment: &Segment) {
+        if is_departure
+            && !self.hides(segment)
+            && let Some(packet) = segment.packet()
+        {
+            RunContext::with(|context| context.credentials.add(&packet));
+        }
         self.lifecycle.measure(at, nodes, is_departure, segment);
     }
 
@@ -163,9 +166,11 @@ impl Orchestrator<Node> for ProgramOrchestrator {
     fn take_interventions(&mut self) -> Vec<Intervention<Segment>> {
         let interventions = self.lifecycle.take_interventions();
         for intervention in &interventions {
-            if let Intervention::Deliver { msg, .. } = intervention {
-                RunContext::with(|context| context.causality.exempt(msg));
-            }
+            RunContext::with(|context| match intervention {
+                Intervention::Deliver { msg, .. } => context.causality.exempt(msg),
+                Intervention::Capture(transit) if transit.is_departure => context.credentials.add(&transit.packet),
+                _ => {}
+            });
         }
         interventions
     }

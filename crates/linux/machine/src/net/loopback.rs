@@ -19,7 +19,7 @@ pub enum Passage {
     Departure,
     /// It reaches the other socket.
     Arrival,
-    /// It arrives at once, because its connection is not exposed, as one within a process is.
+    /// It arrives at once, because its connection is not exposed to faults, for example within one process.
     Unexposed,
 }
 

@@ -10,8 +10,9 @@ const MOST_VALUES: usize = 200_000;
 const LONGEST_VALUE: usize = 1_024;
 /// No distinctive value has fewer bytes.
 const START: usize = 6;
-/// What stands for the omitted part of a text, and what else precedes the part after it.
+/// The marks that stand for the omitted part of a text.
 const OMISSIONS: [&str; 3] = ["…", "\"…", "..."];
+/// Other marks after which a text may go on in the middle of a value.
 const ENDS_OF_CUTS: [&str; 2] = [" chars]", "…; "];
 
 /// Credentials that are unlikely to occur by chance.
@@ -19,7 +20,7 @@ const ENDS_OF_CUTS: [&str; 2] = [" chars]", "…; "];
 pub struct Known {
     /// They are listed by their first bytes.
     values: BTreeMap<[u8; START], BTreeSet<Vec<u8>>>,
-    /// The same values with their bytes in reverse order, to find them by their ends.
+    /// The ends of the same values, with their bytes in reverse order.
     reversed: BTreeSet<Vec<u8>>,
 }
 
@@ -62,11 +63,20 @@ fn is_in_identifier(before: &str, value: &str, after: &str) -> bool {
         && (before.ends_with(is_in_word) || after.starts_with(is_in_word))
 }
 
+/// Whether a character ends a value that is quoted in a text.
+fn ends_value(char: char) -> bool {
+    char.is_ascii_whitespace() || "'\",;)]}".contains(char)
+}
+
 impl Known {
+    fn is_full(&self) -> bool {
+        self.reversed.len() >= MOST_VALUES
+    }
+
     fn insert(&mut self, mut value: Vec<u8>) {
-        value.truncate(LONGEST_VALUE);
-        if let Some(&start) = value.first_chunk().filter(|_| self.reversed.len() < MOST_VALUES) {
-            self.reversed.insert(value.iter().rev().copied().collect());
+        if let Some(&start) = value.first_chunk().filter(|_| !self.is_full()) {
+            self.reversed.insert(value.iter().rev().take(LONGEST_VALUE).copied().collect());
+            value.truncate(LONGEST_VALUE);
             self.values.entry(start).or_default().insert(value);
         }
     }
@@ -100,15 +110,18 @@ impl Known {
         }
     }
 
-    /// Whether it has all values of another.
+    /// Whether merging another would change nothing.
     #[must_use]
     pub fn includes(&self, other: &Self) -> bool {
-        other.reversed.is_subset(&self.reversed)
+        self.is_full() || other.reversed.is_subset(&self.reversed)
     }
 
     /// Remembers the values of another.
     pub fn merge(&mut self, other: Self) {
-        other.values.into_values().flatten().for_each(|value| self.insert(value));
+        self.reversed.extend(other.reversed);
+        for (start, values) in other.values {
+            self.values.entry(start).or_default().extend(values);
+        }
     }
 
     /// How many bytes at the start of a text belong to a remembered value. The text may be cut off within that.
@@ -120,11 +133,14 @@ impl Known {
         // A value can have dots itself, as a JWT does.
         let cut = text[..longest].iter().rposition(|&byte| byte != b'.')? + 1;
         // In a trace, the text of a fact stands in quotes and parentheses.
-        let is_at_end =
-            matches!(&text[longest..], b"" | b"\")") && str::from_utf8(&text[..longest]).is_ok_and(is_distinctive);
-        if is_at_end || OMISSIONS.iter().any(|mark| text[cut..].starts_with(mark.as_bytes())) || is_count(&text[cut..])
-        {
-            return Some(if is_at_end { longest } else { cut });
+        let is_at_end = matches!(&text[longest..], b"" | b"\")");
+        let is_cut = OMISSIONS.iter().any(|mark| text[cut..].starts_with(mark.as_bytes())) || is_count(&text[cut..]);
+        let length = if is_at_end { longest } else { cut };
+        if (is_at_end || is_cut) && str::from_utf8(&text[..length]).is_ok_and(is_distinctive) {
+            return Some(length);
+        }
+        if longest == LONGEST_VALUE {
+            return Some(longest + text[longest..].iter().take_while(|&&byte| !ends_value(byte.into())).count());
         }
         loop {
             let value = values.range(..=start.clone()).next_back()?;
@@ -137,7 +153,7 @@ impl Known {
 
     /// The length of the first word of a text, if that is the end of a remembered value.
     fn length_of_end(&self, text: &str) -> Option<usize> {
-        let word = text.split(|char: char| char.is_whitespace() || "'\",;)]}".contains(char)).next()?;
+        let word = text.split(ends_value).next()?;
         let reversed = Vec::from_iter(word.bytes().rev());
         let value = self.reversed.range(reversed.clone()..).next()?;
         (value.starts_with(&reversed) && is_distinctive(word)).then_some(word.len())
@@ -237,6 +253,14 @@ mod tests {
     }
 
     #[test]
+    fn a_long_value_is_hidden_to_its_end() {
+        let token = format!("{}-signature1", "claim2".repeat(300));
+        let mut known = Known::default();
+        known.merge(knowing(&[&token]));
+        assert_eq!(known.hide(&format!("'{token}' 'claim2c...nature1'")), "'<hidden>' '<hidden>...<hidden>'");
+    }
+
+    #[test]
     fn a_value_is_hidden_even_if_another_begins_with_it() {
         assert_eq!(knowing(&["token-1", "token-10"]).hide("token-1a token-10"), "<hidden>a <hidden>");
     }
@@ -244,7 +268,7 @@ mod tests {
     #[test]
     fn ordinary_words_and_the_names_of_tests_stay() {
         let known = knowing(&["password123", "test_password"]);
-        for text in ["wrong password", "password is wrong", "FAIL: test_password_reset"] {
+        for text in ["wrong password", "password is wrong", "checking password...", "FAIL: test_password_reset"] {
             assert_eq!(known.hide(text), text);
         }
         assert_eq!(known.hide("sent test_password."), "sent <hidden>.");

@@ -4,24 +4,28 @@
 
 use seedstorm_base::credentials::HIDDEN;
 
+/// A word that marks the place of a credential while a message is reduced to its words.
+const MARK: &str = "Hiddencredential";
+
 /// Reduces a message to its words with `reduce`, for which a hidden credential is a value like any number. The
-/// placeholder then follows the words, because the credential may have left words of its own in a stored failure.
+/// placeholder stays, because the credential may have left words of its own there in a stored failure.
 pub(super) fn reduced(message: &str, reduce: impl Fn(&str) -> String) -> String {
-    let words = reduce(&message.replace(HIDDEN, "0"));
-    if message.contains(HIDDEN) && !words.is_empty() { format!("{words} {HIDDEN}") } else { words }
+    let as_value = format!("0 {MARK} 0");
+    let words = reduce(&message.replace(HIDDEN, &as_value)).replace(&as_value, HIDDEN).replace(MARK, HIDDEN);
+    if words.split(' ').all(|word| word == HIDDEN) { String::new() } else { words }
 }
 
-/// Whether two texts are equal, or one has a hidden credential and all of its words are in the other, in their order.
+/// Whether two texts are equal, or differ only in punctuation and where one of them has a hidden credential.
 pub(super) fn agree(one: &str, other: &str) -> bool {
-    fn words(text: &str) -> impl Iterator<Item = &str> {
-        let parts = text.split(HIDDEN).flat_map(|part| part.split(|char: char| !char.is_alphanumeric()));
-        parts.filter(|word| !word.is_empty())
-    }
-    let is_within = |hidden: &str, whole: &str| {
-        let mut rest = words(whole);
-        hidden.contains(HIDDEN) && !whole.contains(HIDDEN) && words(hidden).all(|word| rest.any(|it| it == word))
+    let letters = |text: &str| text.replace(|char: char| !char.is_alphanumeric(), "");
+    let matches = |hidden: &str, whole: &str| {
+        let parts = Vec::from_iter(hidden.split(HIDDEN).map(letters));
+        let [first, middle @ .., last] = &parts[..] else { return None };
+        let whole = letters(Some(whole).filter(|it| !it.contains(HIDDEN))?);
+        let inner = whole.strip_prefix(first)?.strip_suffix(last)?;
+        middle.iter().try_fold(inner, |rest, part| Some(rest.split_once(part)?.1)).map(drop)
     };
-    one == other || is_within(one, other) || is_within(other, one)
+    one == other || matches(one, other).or_else(|| matches(other, one)).is_some()
 }
 
 #[cfg(test)]
@@ -56,6 +60,15 @@ mod tests {
         }
         assert!(!exit_with("session 4f9c21d7e0 is locked").recurs_as(&now));
         assert!(!exit_with("session <hidden> is not lost").recurs_as(&now));
+        assert!(!exit_with("session 4f9c21d7e0 is not lost").recurs_as(&now));
+    }
+
+    #[test]
+    fn an_assertion_recurs_after_its_credential_is_hidden() {
+        let asserting = |code: &str| exit_with(&format!("AssertionError assert {code}"));
+        let now = asserting("login(password='<hidden>')");
+        assert!(asserting("login(password='hunter22')").recurs_as(&now));
+        assert!(!asserting("not login(password='hunter22')").recurs_as(&now));
     }
 
     #[test]

@@ -190,7 +190,7 @@ impl TestCase {
     pub fn hide(&mut self, known: &Known) {
         self.message = known.hide_words(&self.message);
         for frame in &mut self.frames {
-            frame.code = known.hide_values(&frame.code);
+            frame.code = known.hide(&frame.code);
         }
     }
 

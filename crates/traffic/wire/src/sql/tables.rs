@@ -11,7 +11,7 @@ const MAX_TABLES: usize = 32;
 const AFTER_TABLES: &str = "DO EXCEPT FOR GROUP HAVING INTERSECT LIMIT ORDER RETURNING SELECT SET UNION VALUES WHERE";
 
 fn without_modifiers(tokens: &[Token]) -> &[Token] {
-    let is_modifier = |token: &&Token| is_among(&token.text.to_ascii_uppercase(), "IGNORE LOW_PRIORITY ONLY QUICK");
+    let is_modifier = |token: &&Token| is_among(&token.text.to_ascii_uppercase(), "IGNORE LOW_PRIORITY ONLY");
     &tokens[tokens.iter().take_while(is_modifier).count()..]
 }
 
@@ -31,7 +31,7 @@ fn alias(tokens: &[Token]) -> Option<&str> {
     (!is_among(&next.text.to_ascii_uppercase(), "FORCE NATURAL PARTITION STRAIGHT_JOIN USE")).then_some(&next.text)
 }
 
-/// The aliases or tables before the columns that an `UPDATE` sets. If a column has none, it may be of any table.
+/// The aliases or tables before the columns that an `UPDATE` sets. Returns `None` if a column has no qualifier.
 fn updated(tokens: &[Token]) -> Option<Vec<&str>> {
     let mut depth = 0_isize;
     let assignments = tokens[tokens.iter().position(|token| token.syntax() == "SET")? + 1..].split(|token| {
@@ -51,7 +51,8 @@ fn deleted(tokens: &[Token], dialect: Dialect) -> Option<(Option<Vec<&str>>, usi
     let mut end = tokens.iter().position(|token| !matches!(token.syntax(), "" | "." | "*" | "," | "IGNORE" | "FROM"));
     end = end.filter(|&end| dialect == Dialect::Mysql && tokens[end].syntax() == "USING");
     let end = end.or(tokens.iter().position(|token| token.syntax() == "FROM"))?;
-    let names = Vec::from_iter(without_modifiers(&tokens[..end]).iter().map(|token| &*token.text));
+    let names = without_modifiers(&tokens[..end]).iter().map(|token| &*token.text);
+    let names = Vec::from_iter(names.skip_while(|name| is_among(&name.to_ascii_uppercase(), "IGNORE QUICK")));
     Some(((!names.is_empty()).then_some(names), end + 1))
 }
 
@@ -62,6 +63,7 @@ pub(super) fn named_in(tokens: &[Token], dialect: Dialect) -> Vec<TableUse> {
     let (mut list, mut outer) = (None, Vec::new());
     // Where the latest table was expected, and whether `USING` would begin the columns of a join.
     let (mut expected, mut has_join) = (None, false);
+    let mut is_first = true;
     while let Some(token) = tokens.get(next) {
         let index = next;
         let before = |distance: usize| syntax_at(tokens, index.wrapping_sub(distance));
@@ -77,14 +79,14 @@ pub(super) fn named_in(tokens: &[Token], dialect: Dialect) -> Vec<TableUse> {
             (_, "UPDATE") if before(2) == "DUPLICATE" || before(1) == "FOR" || before(3) == "FOR" => list = None,
             ("DISTINCT", "FROM") | ("ON" | "THEN", "UPDATE" | "DELETE") => continue,
             (_, "FROM" | "USING") => list = Some(None),
-            (_, "INTO") => (list, targets) = (Some(Some(WriteKind::Insert)), None),
+            (_, "INTO") => (list, targets, is_first) = (Some(Some(WriteKind::Insert)), None, true),
             (_, "UPDATE") => {
-                list = Some(Some(WriteKind::Update));
+                (list, is_first) = (Some(Some(WriteKind::Update)), true);
                 targets = updated(&tokens[next..]).filter(|_| dialect == Dialect::Mysql);
             }
             (_, "DELETE") => {
                 let Some((names, skipped)) = deleted(&tokens[next..], dialect) else { continue };
-                (list, targets, next) = (Some(Some(WriteKind::Delete)), names, next + skipped);
+                (list, targets, is_first, next) = (Some(Some(WriteKind::Delete)), names, true, next + skipped);
             }
             pair if is_among(pair.1, AFTER_TABLES) || pair == ("ON", "CONFLICT") => list = None,
             (_, ",") => {}
@@ -94,10 +96,12 @@ pub(super) fn named_in(tokens: &[Token], dialect: Dialect) -> Vec<TableUse> {
         let Some(write) = list.filter(|_| token.syntax() != ")") else { continue };
         let start = tokens.len() - without_modifiers(&tokens[next..]).len();
         expected = Some(start).filter(|_| write != Some(WriteKind::Insert));
-        let is_function = |rest: &[Token]| write.is_none() && syntax_at(rest, 0) == "(";
+        let is_function = |rest: &[Token]| write != Some(WriteKind::Insert) && syntax_at(rest, 0) == "(";
         let Some((table, rest)) = table_at(&tokens[next..]).filter(|(_, rest)| !is_function(rest)) else { continue };
         let is_target = |name: &&str| name.eq_ignore_ascii_case(alias(rest).unwrap_or(&table.name));
-        let write = write.filter(|_| targets.as_ref().is_none_or(|names| names.iter().any(is_target)));
+        // Only the schema says to which table a bare column belongs, so the first is assumed.
+        let write = write.filter(|_| targets.as_ref().map_or(is_first, |names| names.iter().any(is_target)));
+        is_first &= write.is_none();
         let found = TableUse { table, write, is_nested: write.is_some() && outer.contains(&None) };
         if all.len() < MAX_TABLES && !all.contains(&found) {
             all.push(found);
@@ -143,7 +147,8 @@ mod tests {
         for (sql, expected) in [
             ("UPDATE a JOIN b USING (id) SET b.x = IF(y, a.x = 1, 0)", "a, b Update"),
             ("UPDATE IGNORE (a AS t, s.b) STRAIGHT_JOIN c SET t.x = 1, s.b.x=@y", "a Update, s.b Update, c"),
-            ("UPDATE a, b JOIN (SELECT id FROM c) t SET x = 1", "a Update, b Update, c"),
+            ("UPDATE a, b JOIN (SELECT id FROM c) t SET x = 1", "a Update, b, c"),
+            ("UPDATE quick JOIN JSON_TABLE(x) j SET y = 1", "quick Update"),
             ("DELETE a.*, b FROM a JOIN b USING (id) JOIN c", "a Delete, b Delete, c"),
             ("DELETE x FROM t JOIN t AS x ON 1", "t, t Delete"),
             ("DELETE FROM b, x USING (a JOIN b USE INDEX (i)), c x", "a, b Delete, c Delete"),
