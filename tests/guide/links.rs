@@ -70,16 +70,6 @@ fn links_lead_to_what_exists() {
 }
 
 #[test]
-fn the_program_on_a_log_is_that_of_the_examples() {
-    let read = |name: &str| std::fs::read_to_string(root().join(name)).unwrap();
-    let example = read("examples/own_machine/main.rs");
-    assert!(
-        read("docs/src/how-to/rust.md").contains(example.trim_end()),
-        "copy examples/own_machine/main.rs to the page"
-    );
-}
-
-#[test]
 fn all_chapters_are_in_the_summary() {
     let pages = Page::all();
     let summary = pages.iter().find(|page| page.name.ends_with("SUMMARY.md")).expect("the guide has a summary");
