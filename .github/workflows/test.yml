@@ -1,4 +1,4 @@
-# Runs the checks that need neither root nor the servers of Debian 12. CONTRIBUTING.md describes the others.
+# Runs the checks that need neither root nor the servers of Debian 12. .ci/README.md describes the others.
 name: Test
 
 on:
