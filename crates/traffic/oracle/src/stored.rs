@@ -113,7 +113,20 @@ fn with_new_routes(reference: &Reference, stored: &Experiment) -> Experiment {
     };
     let mut experiment = stored.clone();
     follow(&mut experiment.route, stored.usual.calls);
-    experiment.other_requests().for_each(|request| follow(&mut request.route, request.calls));
+    let mut renamed = Vec::new();
+    for request in experiment.other_requests() {
+        let old = format!("{} ", request.route);
+        follow(&mut request.route, request.calls);
+        renamed.push((old, format!("{} ", request.route)));
+    }
+    // The compared values of an answer are named after its route.
+    let script = if let Procedure::Script(script) = &mut experiment.procedure { Some(script) } else { None };
+    for cell in script.and_then(|it| it.expected.as_mut()).into_iter().flat_map(|it| &mut it.cells) {
+        let name = format!("{} ", cell.table);
+        if let Some((old, new)) = renamed.iter().find(|(old, _)| name.starts_with(old)) {
+            cell.table = name.replacen(old, new, 1).trim_end().into();
+        }
+    }
     experiment
 }
 

@@ -7,8 +7,9 @@ use seedstorm_model::fault::FaultPlan;
 
 use crate::terminal::interrupt;
 
-/// Renews the comparison of a broken call, if the scenario has one. Returns a note if a route is renamed, or if the call
-/// is gone. The latter is an error if tests fail without faults, and for `git bisect`, which must skip such a revision.
+/// Renews the comparison of a broken call, if the scenario has one. Returns a note if a route is renamed, or if the
+/// call is gone. The latter is an error if tests fail without faults, and for `git bisect`, which must skip such a
+/// revision.
 pub(crate) fn renew(
     runner: &dyn Runner,
     scenario: &mut Scenario,

@@ -20,8 +20,8 @@ fn sets_value(call: &StepCall, column: &str) -> bool {
     all.any(|it| it.split(" RETURNING ").next().and_then(|it| it.strip_suffix(" = ?")).is_some_and(is_of_column))
 }
 
-/// Whether a read has looked for rows with certain values, A inserts one, and B inserts one or gives a row these values.
-/// No index excludes overlapping ranges.
+/// Whether a read has looked for rows with certain values, A inserts one, and B inserts one or gives a row these
+/// values. No index excludes overlapping ranges.
 fn checks_absence(lanes: &Lanes<'_>, read: &StepCall) -> bool {
     let inserts = |call: &StepCall| {
         may_be_written_by(call)
