@@ -83,7 +83,7 @@ const WITHOUT_CASE: &[(&str, &str)] = &[
     ("has bugs to inject", NO_ERROR),
     ("also for one protocol", NO_ERROR),
     ("no finding has an HTML report", NO_ERROR),
-    ("min; change that with --seeds", NO_ERROR),
+    ("; change that with --seeds", NO_ERROR),
     ("which flatters long repairs", NO_ERROR),
     ("there was no time for the report", NO_ERROR),
     ("to measure anew", NO_ERROR),

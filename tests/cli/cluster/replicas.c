@@ -7,7 +7,9 @@
 //   counter      A write gets its number, and one that fails gets the number 503.
 //   renames      After 40 writes, an acknowledgement has another word.
 //   first-only   Only the first node that can be reached answers clients.
+//   redirects    With `alone`: one particular node has each key, and the others redirect to it.
 // Wrong:
+//   lags         For 20 s after it has missed a majority, a node takes no writes, and reads from its own copy.
 //   never-joins  Node 2 refuses everything.
 //   no-rejoin    After a restart, node 2 refuses everything.
 //   alone        No node talks to the others.
@@ -32,6 +34,7 @@ typedef struct { char key[16], value[1008]; int version, is_local; } Entry;
 
 static Entry entries[4096];
 static int me, count, writes, restarted, primary, log_file;
+static time_t behind_until;
 static char **flags;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 
@@ -41,7 +44,11 @@ static int has(const char *flag) {
   return 0;
 }
 
-static int refuses(void) { return me == 2 && (has("never-joins") || (has("no-rejoin") && restarted)); }
+static int refuses(void) {
+  return time(NULL) < behind_until || (me == 2 && (has("never-joins") || (has("no-rejoin") && restarted)));
+}
+
+static int owner_of(const Entry *entry) { return atoi(entry->key + 1) % 3; }
 
 static struct sockaddr_in address(int port) {
   return (struct sockaddr_in){AF_INET, htons(port), {htonl(INADDR_LOOPBACK)}, {0}};
@@ -80,14 +87,18 @@ static int ask(int node, Entry *entry) {
 
 static int majority(Entry *entry) {
   keep(entry, 1);
-  return has("alone") || ask((me + 1) % 3, entry) || ask((me + 2) % 3, entry);
+  if (has("alone") || ask((me + 1) % 3, entry) || ask((me + 2) % 3, entry)) return 1;
+  if (has("lags")) behind_until = time(NULL) + 20;
+  return 0;
 }
 
 static int carry_out(Entry *entry, const char *value) {
   for (int node = 0; node < me && has("first-only"); node++)
     if (ask(node, &(Entry){0})) return 503;
+  if (!value && time(NULL) < behind_until) return keep(entry, 1), entry->version ? 200 : 404;
   if (refuses() || (value && has("primary") && primary != me)) return 503;
-  int owner = atoi(entry->key + 1) % 3;
+  int owner = owner_of(entry);
+  if (has("redirects") && owner != me) return 307;
   if (has("sharded") && owner != me && !ask(owner, &(Entry){0})) return 503;
   int is_local = has("primary") || (!value && has("local-reads"));
   if (is_local) keep(entry, 1);
@@ -115,7 +126,10 @@ static void *serve(void *argument) {
     if (has("codes")) sprintf(answer, "{\"code\": %d, \"data\": \"%s\"}", status, text), status = 200;
     else if (has("counter") && is_write) sprintf(answer, "%d", status == 200 ? writes : status), status = 200;
     else strcpy(answer, text);
-    length = sprintf(request, "HTTP/1.0 %d -\r\nContent-Length: %zu\r\n\r\n%s", status, strlen(answer), answer);
+    length = sprintf(request, "HTTP/1.0 %d -\r\n", status);
+    if (status == 307)
+      length += sprintf(request + length, "Location: http://127.0.0.1:%d/%s\r\n", 7000 + owner_of(&entry), entry.key);
+    length += sprintf(request + length, "Content-Length: %zu\r\n\r\n%s", strlen(answer), answer);
     send(client, request, length, MSG_NOSIGNAL);
   }
   close(client);

@@ -137,6 +137,21 @@ fn a_shard_that_is_not_served_is_no_failover() {
 }
 
 #[test]
+fn a_redirect_to_the_node_that_is_cut_off_is_no_service_without_it() {
+    let Some(lab) = with_replicas("redirects alone") else { return };
+    let said = cluster(&lab, "--print --failover none", &HTTP);
+    assert_says(&said, 0, &["without node0 or node1 or node2: nothing is served"]);
+}
+
+#[test]
+fn a_node_that_answers_before_it_has_caught_up_has_rejoined() {
+    let Some(lab) = with_replicas("lags") else { return };
+    let said = cluster(&lab, "--print", &HTTP);
+    assert_says(&said, 0, &["without node0 or node1 or node2: the others go on serving"]);
+    assert!(!said.err.contains("did not rejoin"), "{}", said.err);
+}
+
+#[test]
 fn a_crash_in_a_long_cut_of_the_rehearsal_is_repeated_by_the_first_seed() {
     let Some(lab) = with_replicas("primary bad-takeover") else { return };
     assert_says(&one_seed(&lab, "--promise durable"), 1, &["a node exited, crashed or hung", "SIGABRT"]);

@@ -57,6 +57,10 @@ impl Stages for ProgramCampaigns {
         let is_compose = job.document.origin().is_some_and(|origin| origin.is_compose);
         is_compose.then_some(DefaultTime { time: COMPOSE_TIME, is_test: false })
     }
+
+    fn least_seeds(&self, job: &Job<'_>) -> u64 {
+        StoreTest::rehearsed(job).filter(|store| store.has_mixtures).map_or(0, |store| store.mixtures().seeds_for_all())
+    }
 }
 
 impl Passes for ProgramCampaigns {

@@ -144,6 +144,13 @@ impl Mixtures {
         seeds.map(|seed| self.of_seed(Seed(seed))).collect::<BTreeSet<_>>().len()
     }
 
+    /// How many seeds it takes until each mixture has had one.
+    #[must_use]
+    pub fn seeds_for_all(&self) -> u64 {
+        let all = self.among_first(u64::MAX);
+        (1..=u64::MAX).find(|&seeds| self.among_first(seeds) == all).unwrap_or(1)
+    }
+
     /// Whether the mixture of this seed restarts all nodes together.
     #[must_use]
     pub fn has_cold_starts(&self, seed: Seed) -> bool {
@@ -163,6 +170,7 @@ mod tests {
         let first = |known: &Rehearsal| [0, 1, 2, 3, 4].map(|seed| Mixtures::of(Some(known)).of_seed(Seed(seed)));
         let mut known = Rehearsal { leader: Some(LeaderRule::Writes), ..Rehearsal::default() };
         assert_eq!(first(&known), [0, 1, 2, 3, 4].map(Mixture::Random));
+        assert_eq!(Mixtures::of(Some(&known)).seeds_for_all(), RANDOM);
         let served = Some(Probe { after: Span::secs(1), is_failover: true });
         let (node, delay, limit, harm, absent) = Default::default();
         known.cuts.push(Cut { node, delay, limit, served, harm, absent });

@@ -13,7 +13,7 @@ use super::fault_level::FaultLevelArgs;
 use super::only::OnlyArgs;
 use super::set_args::SetArgs;
 use super::shard;
-use crate::pipeline::budget::TimeLimit;
+use crate::pipeline::budget::{LONGEST_EXTENSION, TimeLimit};
 use crate::pipeline::campaign::{Campaign, Changes, RECHECK_EVERY, UNLIMITED, all_cores};
 use crate::pipeline::files::Files;
 use crate::pipeline::stages::STAGES;
@@ -25,7 +25,7 @@ pub(crate) const DEFAULT_SEEDS: u64 = 1_000;
 #[derive(Debug, clap::Args)]
 pub struct GateOptions {
     /// Number of seeds per scenario [default: 1000, or as many as --for allows{programs:; a Compose file runs for 5min,
-    /// and a cluster for 2min}]
+    /// and a cluster for 2min to 10min}]
     #[arg(long, value_name = "N")]
     pub seeds: Option<u64>,
     /// First seed, or the hash of a commit, so that each commit gets other seeds
@@ -112,7 +112,11 @@ impl GateOptions {
     pub fn note_on_time(&self, job: &Job<'_>) -> Option<String> {
         let minutes = self.own_time(job)?.as_secs().div_ceil(60);
         let test = if is_test(job) { "test" } else { "gate" };
-        Some(format!("the {test} runs for {minutes}min; change that with --seeds or --for"))
+        let extension = match STAGES.get().least_seeds(job) {
+            0 => String::new(),
+            seeds => format!(", or up to {}min more to finish {seeds} seeds", LONGEST_EXTENSION.as_secs() / 60),
+        };
+        Some(format!("the {test} runs for {minutes}min{extension}; change that with --seeds or --for"))
     }
 
     /// The seeds of this scenario that all shards run together.
@@ -158,6 +162,7 @@ impl GateOptions {
                 None => TimeLimit::None,
             },
             reports_late_findings: is_test(job) && self.time.is_none(),
+            least_seeds: self.own_time(job).map_or(0, |_| STAGES.get().least_seeds(job)),
             ..Campaign::new(job, 0..0, files)
         }
     }

@@ -24,6 +24,9 @@ const RUNS_TO_EXPLAIN: u32 = 3;
 /// How long before the end of all work the search of a store's test ends at the latest.
 const AFTER_STORE_SEARCH: Duration = Duration::from_secs(7);
 
+/// By how much a strict limit is extended at most, so that a slow system gets its least number of seeds.
+pub const LONGEST_EXTENSION: Duration = Duration::from_secs(8 * 60);
+
 /// The default of `--shrink-time` for protocols whose events take long.
 const SLOW_SHRINK_TIME: Duration = Duration::from_secs(120);
 
@@ -72,6 +75,9 @@ struct Demand {
     skips_recheck: bool,
     /// Whether each finding gets its report even after the limit, since the search keeps little time for one.
     reports_late_findings: bool,
+    /// How many more runs must finish before the search may end, and by how much that has extended the limit.
+    missing_runs: u64,
+    extension: Duration,
     has_failed_run: bool,
     /// The number of runs in which no accepted flaky test has failed.
     steady_runs: i64,
@@ -146,6 +152,7 @@ impl Shared {
         // Broken calls find more than further seeds do, so they leave at most a fifth of the time to what follows.
         let calls = if demand.has_unconfirmed_violation { total } else { seeds.clamp(total / 5 * 4, total) };
         let seeds = if demand.first_run.is_some() { seeds } else { total };
+        let [seeds, calls, all] = [seeds, calls, all].map(|end| end + demand.extension);
         Some(Ends { seeds, calls, all })
     }
 
@@ -153,6 +160,11 @@ impl Shared {
     fn poll(&self) {
         let (mut demand, elapsed) = (self.demand(), self.elapsed());
         let is_interrupted = self.clock.interrupt.load(Ordering::Relaxed);
+        let needs_runs = demand.missing_runs > 0 && demand.runs_seeds && !demand.has_failed_run;
+        if needs_runs && let Some(ends) = self.ends(&demand) {
+            let lacking = (elapsed + POLL_INTERVAL).saturating_sub(ends.seeds);
+            demand.extension = LONGEST_EXTENSION.min(demand.extension + lacking);
+        }
         let Some(ends) = is_interrupted.then(Ends::default).or_else(|| self.ends(&demand)) else { return };
         if elapsed >= ends.seeds && !self.ends_seeds.load(Ordering::Relaxed) {
             demand.cancelled = activity::slowest().filter(|_| demand.runs_seeds);
@@ -212,7 +224,13 @@ impl Budget {
     /// For how long seeds may still start.
     pub fn time_for_seeds(&self) -> Option<Duration> {
         let (TimeLimit::ForSeeds(deadline) | TimeLimit::Strict(deadline)) = self.shared.limit else { return None };
-        Some(deadline.saturating_duration_since((self.shared.clock.now)()))
+        let extension = if self.shared.demand().missing_runs > 0 { LONGEST_EXTENSION } else { Duration::ZERO };
+        Some((deadline + extension).saturating_duration_since((self.shared.clock.now)()))
+    }
+
+    /// Extends a strict limit until this many runs have finished, or one has failed.
+    pub(super) fn extend_for(&self, runs: u64) {
+        self.update(|demand| demand.missing_runs = runs);
     }
 
     /// Lets the limit cancel the first run too. Until one has finished, a run is assumed to take this long.
@@ -262,6 +280,7 @@ impl Budget {
             self.update(|demand| {
                 demand.has_steady_run |= demand.steady_runs >= 0;
                 demand.steady_runs += 1;
+                demand.missing_runs = demand.missing_runs.saturating_sub(1);
                 demand.has_failed_run |= has_failed;
                 demand
                     .first_run
@@ -291,8 +310,9 @@ impl Budget {
 
     /// Whether one more run still leaves the time for a report.
     pub fn has_spare_run(&self) -> bool {
-        let needed = self.shared.demand().first_run.unwrap_or_default() * (1 + RUNS_TO_EXPLAIN);
-        self.shared.strict_total().is_none_or(|total| self.elapsed() + needed <= total)
+        let demand = self.shared.demand();
+        let needed = demand.first_run.unwrap_or_default() * (1 + RUNS_TO_EXPLAIN);
+        self.shared.strict_total().is_none_or(|total| self.elapsed() + needed <= total + demand.extension)
     }
 
     /// The slow run that the end of the search has cancelled, if there is one.
@@ -305,7 +325,8 @@ impl Budget {
         let demand = self.shared.demand();
         let mut left = self.shrink_time?.saturating_sub(demand.spent_on_shrinking);
         if let Some(total) = self.shared.strict_total() {
-            let end = (total + self.shared.shrinking_beyond).saturating_sub(demand.first_run.unwrap_or_default());
+            let end = (total + demand.extension + self.shared.shrinking_beyond)
+                .saturating_sub(demand.first_run.unwrap_or_default());
             left = left.min(end.saturating_sub(self.shared.elapsed()));
         }
         let kept = if share == Share::Reduction { (left + demand.spent_on_shrinking) / 3 } else { Duration::ZERO };

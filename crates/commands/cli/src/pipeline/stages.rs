@@ -33,6 +33,11 @@ pub trait Stages: Sync {
     fn default_time(&self, _job: &Job<'_>) -> Option<DefaultTime> {
         None
     }
+
+    /// How many seeds it takes to try each kind of fault. The default time is extended for them.
+    fn least_seeds(&self, _job: &Job<'_>) -> u64 {
+        0
+    }
 }
 
 impl Stages for General {}

@@ -9,7 +9,7 @@ use seedstorm_cli::options::gate_options::GateOptions;
 ///
 /// Each line of the Procfile runs unchanged, on a machine with its own disk and its own copy of the directory. All
 /// share localhost. Clients write and read keys while nodes are partitioned, paused and killed, and lose power. The
-/// command first rehearses a failover, and then runs for two minutes, unless --seeds or --for is given. The exit codes
+/// command first rehearses a failover, and then runs for two minutes, or up to ten if the store is slow. The exit codes
 /// are those of `gate`.
 ///
 /// A request that begins with a method and a path is sent by HTTP, and one that begins with another word in capitals by
@@ -115,6 +115,6 @@ const EXAMPLES: &str = r#"Examples:
     --remove './ctl --port {leader} remove {port}' --add './ctl --port {port} join {leader}'
   seedstorm cluster Procfile --ports 5432,5433 --sql postgres
   seedstorm cluster Procfile --ports 3306,3307,3308 --sql mysql \
-    --isolation repeatable-read --promise snapshot-isolation
+    --isolation repeatable-read --promise read-committed
 
 `seedstorm guide cluster` has a tutorial, and `seedstorm guide databases` explains --sql."#;

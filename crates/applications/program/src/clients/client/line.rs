@@ -2,7 +2,7 @@
 
 use std::cell::{Cell, RefCell};
 use std::future::poll_fn;
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::rc::Rc;
 use std::task::Poll;
 
@@ -45,17 +45,25 @@ impl Network {
         Self { me: sockets.me(), sockets: sockets.into(), hosts, secrets, opened, idle, errors, redirected }
     }
 
-    /// The machine that a server means by a name or an address. By `localhost`, or by no name, it means its own.
+    /// The machine that has this port of a server's `localhost`. The lines of a Procfile share that with the clients.
+    fn on_localhost(&self, port: u16, server: NodeId) -> NodeId {
+        let topology = self.hosts.topology();
+        let owner = |ip: IpAddr| self.sockets.borrow().node_behind((ip, port).into()).filter(|&node| node != self.me);
+        let owner = owner(Ipv4Addr::LOCALHOST.into()).or_else(|| owner(Ipv6Addr::LOCALHOST.into()));
+        owner.filter(|_| topology.stack_of(server) == topology.stack_of(self.me)).unwrap_or(server)
+    }
+
+    /// The machine that a server means by a name or an address. No name means `localhost`.
     fn find(&self, host: &str, port: u16, server: NodeId) -> Option<NodeId> {
         let host = host.trim_matches(['[', ']']).trim_end_matches('.');
         let address = match host.parse() {
-            Err(_) if host.is_empty() || host.eq_ignore_ascii_case("localhost") => return Some(server),
+            Err(_) if host.is_empty() || host.eq_ignore_ascii_case("localhost") => Ipv4Addr::LOCALHOST.into(),
             Err(_) => return self.hosts.machine_named(host),
             Ok(IpAddr::V4(address)) => IpAddr::V4(self.hosts.network_address(address)),
             Ok(address) => address,
         };
         if address.is_loopback() || address.is_unspecified() {
-            return Some(server);
+            return Some(self.on_localhost(port, server));
         }
         self.sockets.borrow().node_behind((address, port).into())
     }
@@ -165,7 +173,8 @@ impl Line {
     pub(super) fn open_other(&self, address: IpAddr, port: u16) -> Result<Self, Failed> {
         let node = self.network.sockets.borrow().node_at(address).ok_or(Failed::Busy)?;
         let random = RngKey::new(Seed(self.draw())).stream();
-        Self::open(&self.network, (if address.is_loopback() { self.to.0 } else { node }, port), random)
+        let node = if address.is_loopback() { self.network.on_localhost(port, self.to.0) } else { node };
+        Self::open(&self.network, (node, port), random)
     }
 
     /// Replaces this connection with one to where its server has redirected the operation. Without a port, that is the

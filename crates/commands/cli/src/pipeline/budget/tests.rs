@@ -51,6 +51,28 @@ fn the_test_of_a_store_searches_until_its_last_seconds_and_still_reports_a_late_
 }
 
 #[test]
+fn a_slow_store_gets_more_time_until_it_has_its_seeds_or_one_fails() {
+    // Each run takes 50 s.
+    let seeds_end = |least: u64, failing_run: u64| {
+        let clock = FakeClock::default();
+        let budget = Budget::start(clock.clock(), clock.limit(120), None, true);
+        budget.extend_for(least);
+        budget.with_seeds(|stop| {
+            while !stop.load(Ordering::Relaxed) {
+                clock.pass(1);
+                if clock.seconds().is_multiple_of(50) {
+                    budget.note_run(clock.seconds() == 50 * failing_run);
+                }
+                budget.shared.poll();
+            }
+        });
+        assert!(!budget.is_over(), "the determinism check and the report still have time");
+        clock.seconds() / 10 * 10
+    };
+    assert_eq!([seeds_end(0, 0), seeds_end(7, 0), seeds_end(7, 3), seeds_end(99, 0)], [60, 350, 150, 540]);
+}
+
+#[test]
 fn without_a_determinism_check_slow_runs_use_all_of_the_time() {
     assert_eq!(ends(budget(200, None, 60)), [100, 160, 204]);
     let (clock, budget) = budget(200, None, 60);

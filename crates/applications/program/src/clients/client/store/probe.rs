@@ -170,6 +170,17 @@ impl Requester<'_> {
         }
     }
 
+    /// Waits until each of these servers returns the last applied write. A replica may answer long before it has that.
+    async fn await_copies(&self, places: &[usize], writes: &Writes) {
+        let (began, write) = (self.store.now(), writes.applied.borrow().clone());
+        let Some(Write { key, value, .. }) = write else { return };
+        for &place in places {
+            while !self.get(&key, place, PATIENCE).await.is_some_and(|it| values_in(&it.1).contains(value.as_str())) {
+                self.pause(began).await;
+            }
+        }
+    }
+
     /// Whether a server accepts a write that it returns, and that no other one does.
     pub(super) async fn is_alone(&self, place: usize) -> bool {
         let write = self.put(&self.store.new_key(), 0, place, PATIENCE).await;
@@ -204,9 +215,13 @@ impl Requester<'_> {
         // TCP doubles its pauses, so a connection may take as long to notice the end of a cut as that has lasted.
         let (all, time, mut last) = (self.store.places_from(0), known.recovery_time() + cut_for, None);
         for _ in 0..SURVEYS {
-            let (writer, _) = self.store.channel.within(time, self.await_service(&all, &Writes::default())).await?;
-            let expects_all = known.all_read
-                && self.store.channel.within(time, self.await_readers(all.clone(), old, |_| ())).await.is_some();
+            let writes = &Writes::default();
+            let (writer, _) = self.store.channel.within(time, self.await_service(&all, writes)).await?;
+            let catches_up = async {
+                self.await_readers(all.clone(), old, |_| ()).await;
+                self.await_copies(&all, writes).await;
+            };
+            let expects_all = known.all_read && self.store.channel.within(time, catches_up).await.is_some();
             let survey = last.insert(self.survey(writer, false).await.0);
             if !survey.readers.is_empty() && (survey.all_read || !expects_all) {
                 break;
