@@ -139,14 +139,14 @@ fn a_shard_that_is_not_served_is_no_failover() {
 #[test]
 fn a_redirect_to_the_node_that_is_cut_off_is_no_service_without_it() {
     let Some(lab) = with_replicas("redirects alone") else { return };
-    let said = cluster(&lab, "--print --failover none", &HTTP);
+    let said = run(&lab, "cluster --ports 7000,7001,7002 --print --failover none", &HTTP);
     assert_says(&said, 0, &["without node0 or node1 or node2: nothing is served"]);
 }
 
 #[test]
 fn a_node_that_answers_before_it_has_caught_up_has_rejoined() {
     let Some(lab) = with_replicas("lags") else { return };
-    let said = cluster(&lab, "--print", &HTTP);
+    let said = run(&lab, "cluster --ports 7000,7001,7002 --print", &HTTP);
     assert_says(&said, 0, &["without node0 or node1 or node2: the others go on serving"]);
     assert!(!said.err.contains("did not rejoin"), "{}", said.err);
 }
