@@ -10,6 +10,7 @@
 //   redirects    With `alone`: one particular node has each key, and the others redirect to it.
 // Wrong:
 //   lags         For 20 s after it has missed a majority, a node takes no writes, and reads from its own copy.
+//   gives-up     Without a majority, a node hangs for 40 s, and then serves alone.
 //   never-joins  Node 2 refuses everything.
 //   no-rejoin    After a restart, node 2 refuses everything.
 //   alone        No node talks to the others.
@@ -34,7 +35,7 @@ typedef struct { char key[16], value[1008]; int version, is_local; } Entry;
 
 static Entry entries[4096];
 static int me, count, writes, restarted, primary, log_file;
-static time_t behind_until;
+static time_t behind_until, alone_since;
 static char **flags;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 
@@ -87,7 +88,10 @@ static int ask(int node, Entry *entry) {
 
 static int majority(Entry *entry) {
   keep(entry, 1);
-  if (has("alone") || ask((me + 1) % 3, entry) || ask((me + 2) % 3, entry)) return 1;
+  if (has("alone") || ask((me + 1) % 3, entry) || ask((me + 2) % 3, entry)) return alone_since = 0, 1;
+  if (!alone_since) alone_since = time(NULL);
+  if (has("gives-up") && time(NULL) - alone_since >= 40) return 1;
+  if (has("gives-up")) sleep(12);
   if (has("lags")) behind_until = time(NULL) + 20;
   return 0;
 }

@@ -152,6 +152,12 @@ fn a_node_that_answers_before_it_has_caught_up_has_rejoined() {
 }
 
 #[test]
+fn a_node_that_hangs_without_its_peers_is_cut_off_until_it_gives_them_up() {
+    let Some(lab) = with_replicas("gives-up") else { return };
+    assert_says(&one_seed(&lab, ""), 1, &["the others go on serving", "VIOLATED: linearizable"]);
+}
+
+#[test]
 fn a_crash_in_a_long_cut_of_the_rehearsal_is_repeated_by_the_first_seed() {
     let Some(lab) = with_replicas("primary bad-takeover") else { return };
     assert_says(&one_seed(&lab, "--promise durable"), 1, &["a node exited, crashed or hung", "SIGABRT"]);

@@ -40,6 +40,8 @@ const COLD_STARTS: &str = "cold-start";
 /// How long that cut lasts at least, and how long a restart of all nodes leaves them down.
 const SHORTEST_CUT: Span = Span::secs(5);
 const DOWN: Span = Span::ms(500);
+/// How long it lasts if nothing fails over, and the cut-off server hangs. Erlang gives up a peer after up to 75 s.
+const CUT_OF_HANGING: Span = Span::secs(90);
 
 /// The links that separate a node from all machines but those of the clients. A command may follow a redirect to it
 /// unseen, so with `from_commands`, clients that are commands cannot reach it either.
@@ -64,7 +66,9 @@ fn add_rehearsed_cut(scenario: &mut Scenario, application: &Application) -> Resu
         if cut.served.is_some() || cut.harm.is_some() || promised.is_some() { cut.delay } else { Span::secs(1) };
     let for_harm = cut.harm.map_or(Span::ZERO, |_| cut.limit);
     let for_failover = cut.served.map_or(for_harm, |probe| Span::ms(probe.after.0 / Span::ms(1).0 * 3 / 2));
-    let lasts = SHORTEST_CUT.max(for_failover).max(promised.map_or(Span::ZERO, |time| time + Span::secs(1)));
+    let hangs = cut.hangs && cut.served.is_some_and(|probe| !probe.is_failover);
+    let shortest = if hangs { CUT_OF_HANGING } else { SHORTEST_CUT };
+    let lasts = shortest.max(for_failover).max(promised.map_or(Span::ZERO, |time| time + Span::secs(1)));
     let boot = scenario.boot.map_or(Span::ZERO, |boot| boot.lasts);
     let (at, half) = (boot + delay, Span((scenario.run_for - boot).0 / 2));
     scenario.run_for = scenario.run_for.max(at + lasts + half);

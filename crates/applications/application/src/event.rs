@@ -121,6 +121,8 @@ pub enum StoreEvent {
     Probed(Result<Probe, Vec<String>>),
     /// The clients need to reach this cut-off server now.
     LetsClientsReach(NodeId),
+    /// The cut-off server has left their read unanswered.
+    CutOffHangs,
     /// They have seen enough of the cut of the rehearsal.
     CutMayEnd,
     /// The step of the rehearsal is over.

@@ -172,8 +172,8 @@ mod tests {
         assert_eq!(first(&known), [0, 1, 2, 3, 4].map(Mixture::Random));
         assert_eq!(Mixtures::of(Some(&known)).seeds_for_all(), RANDOM);
         let served = Some(Probe { after: Span::secs(1), is_failover: true });
-        let (node, delay, limit, harm, absent) = Default::default();
-        known.cuts.push(Cut { node, delay, limit, served, harm, absent });
+        let (node, delay, limit, harm, absent, hangs) = Default::default();
+        known.cuts.push(Cut { node, delay, limit, served, harm, absent, hangs });
         assert_eq!(
             first(&known),
             [Mixture::Random(0), Mixture::Follow, Mixture::Random(1), Mixture::Handover, Mixture::Follow]

@@ -175,6 +175,7 @@ impl StoreTest {
                 (None, _) => {}
             },
             StoreEvent::LetsClientsReach(node) => self.cut(*node, false, agenda),
+            StoreEvent::CutOffHangs => agenda.report.store.hangs = true,
             StoreEvent::CutMayEnd => agenda.actions.push(Action::Cut(Vec::new())),
             StoreEvent::Rehearsed { survey, has_lost_writes } => {
                 agenda.report.store.survey = survey.as_deref().cloned();

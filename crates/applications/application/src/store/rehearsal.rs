@@ -81,6 +81,8 @@ pub struct StepReport {
     pub survey: Option<Survey>,
     /// Whether an acknowledged write of the cut was missing after it.
     pub has_lost_writes: bool,
+    /// Whether the cut-off server has left a read unanswered.
+    pub hangs: bool,
     /// Whom each rule has taken for the leader.
     pub sightings: BTreeMap<LeaderRule, Sighting>,
     /// Whether the wiped server has served by itself, once that is known.
@@ -115,6 +117,9 @@ pub struct Cut {
     /// The servers that answered reads before the cut, and did not after it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub absent: Vec<String>,
+    /// Whether the server has left a read unanswered, so that it is not known what it says once it gives up its peers.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub hangs: bool,
 }
 
 impl Cut {
@@ -243,7 +248,7 @@ impl Rehearsal {
         self.cuts.iter().rev().max_by_key(|cut| {
             let is_only_writer = self.writers.iter().eq([&cut.node]);
             let failover = cut.served.filter(|it| it.is_failover).map(|it| it.after);
-            (cut.breaks(promised), cut.harm.is_some(), is_only_writer, failover, cut.served.is_none())
+            (cut.breaks(promised), cut.harm.is_some(), is_only_writer, failover, cut.served.is_none(), cut.hangs)
         })
     }
 }
@@ -261,6 +266,7 @@ mod tests {
             served: after.map(|after| Probe { after: Span::secs(after), is_failover: after > 0 }),
             harm: None,
             absent: Vec::new(),
+            hangs: false,
         };
         Rehearsal { cuts: ["a", "b", "c"].into_iter().zip(cuts).map(cut).collect(), ..Rehearsal::default() }
     }

@@ -109,7 +109,7 @@ impl Rehearser<'_> {
             self.surveys.push(survey);
         }
         let delay = step.delay.unwrap_or(delay);
-        Ok(Cut { node: server.name.clone(), delay, limit, served: step.served, harm, absent })
+        Ok(Cut { node: server.name.clone(), delay, limit, served: step.served, harm, absent, hangs: step.hangs })
     }
 
     fn cut_each(&mut self, servers: &[&Service], failover: Option<Failover>) -> Result<(), ScenarioError> {

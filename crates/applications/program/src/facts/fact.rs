@@ -103,6 +103,7 @@ impl NodeFact {
                     StoreEvent::LetsClientsReach(_)
                     | StoreEvent::CutMayEnd
                     | StoreEvent::IsAlone(_)
+                    | StoreEvent::CutOffHangs
                     | StoreEvent::Rehearsed { .. } => "Rehearsal",
                     StoreEvent::Recovery(_) => "Recovery",
                     StoreEvent::Unrecognised { .. } => "UnrecognisedAnswer",

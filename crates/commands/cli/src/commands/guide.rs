@@ -48,12 +48,12 @@ fn page(word: &str) -> Result<&'static str, CliError> {
     match found[..] {
         [(_, text)] => Ok(text),
         [] => {
-            let advice = match closest_name(link, shipped::page_names().map(last)) {
-                Some(name) => format!("did you mean {name:?}?"),
-                None if sections::search(searched_pages(), word).is_empty() => {
-                    format!("`{}` lists the pages", command("guide"))
-                }
-                None => format!("search for it with `{}`", command(&format!("guide --search {}", quote(word)))),
+            let search = (!sections::search(searched_pages(), word).is_empty())
+                .then(|| format!("search for it with `{}`", command(&format!("guide --search {}", quote(word)))));
+            let advice = match (closest_name(link, shipped::page_names().map(last)), search) {
+                (Some(name), Some(search)) => format!("did you mean {name:?}? If not, {search}"),
+                (Some(name), None) => format!("did you mean {name:?}?"),
+                (None, search) => search.unwrap_or_else(|| format!("`{}` lists the pages", command("guide"))),
             };
             Err(CliError::input(format!("the guide has no page {word:?}; {advice}")))
         }

@@ -204,8 +204,11 @@ impl Requester<'_> {
             }
         };
         let read = async {
-            let read = self.get(old, place, ANSWER_WHEN_CUT_OFF).await.filter(|it| values_in(&it.1).is_empty());
-            read.into_iter().for_each(|(_, answer)| self.add(Sample::Refused(answer)));
+            match self.get(old, place, ANSWER_WHEN_CUT_OFF).await {
+                Some((_, answer)) if values_in(&answer).is_empty() => self.add(Sample::Refused(answer)),
+                Some(_) => {}
+                None => self.store.report(StoreEvent::CutOffHangs),
+            }
         };
         tasks::all([Box::pin(write) as Task<'_, ()>, Box::pin(read)]).await;
     }
