@@ -9,7 +9,7 @@
 //   first-only   Only the first node that can be reached answers clients.
 //   redirects    With `alone`: one particular node has each key, and the others redirect to it.
 // Wrong:
-//   lags         For 20 s after it has missed a majority, a node takes no writes, and reads from its own copy.
+//   lags         For 35 s after it has missed a majority, a node takes no writes, and reads from its own copy.
 //   gives-up     Without a majority, a node hangs for 40 s, and then serves alone.
 //   never-joins  Node 2 refuses everything.
 //   no-rejoin    After a restart, node 2 refuses everything.
@@ -92,7 +92,7 @@ static int majority(Entry *entry) {
   if (!alone_since) alone_since = time(NULL);
   if (has("gives-up") && time(NULL) - alone_since >= 40) return 1;
   if (has("gives-up")) sleep(12);
-  if (has("lags")) behind_until = time(NULL) + 20;
+  if (has("lags")) behind_until = time(NULL) + 35;
   return 0;
 }
 

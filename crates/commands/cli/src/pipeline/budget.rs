@@ -310,9 +310,9 @@ impl Budget {
 
     /// Whether one more run still leaves the time for a report.
     pub fn has_spare_run(&self) -> bool {
-        let demand = self.shared.demand();
+        let (elapsed, demand) = (self.elapsed(), self.shared.demand());
         let needed = demand.first_run.unwrap_or_default() * (1 + RUNS_TO_EXPLAIN);
-        self.shared.strict_total().is_none_or(|total| self.elapsed() + needed <= total + demand.extension)
+        self.shared.strict_total().is_none_or(|total| elapsed + needed <= total + demand.extension)
     }
 
     /// The slow run that the end of the search has cancelled, if there is one.
