@@ -66,7 +66,8 @@ fn add_rehearsed_cut(scenario: &mut Scenario, application: &Application) -> Resu
         if cut.served.is_some() || cut.harm.is_some() || promised.is_some() { cut.delay } else { Span::secs(1) };
     let for_harm = cut.harm.map_or(Span::ZERO, |_| cut.limit);
     let for_failover = cut.served.map_or(for_harm, |probe| Span::ms(probe.after.0 / Span::ms(1).0 * 3 / 2));
-    let hangs = cut.hangs && cut.served.is_some_and(|probe| !probe.is_failover);
+    let fails_over = settings.rehearsal.as_ref().is_some_and(|rehearsal| rehearsal.failover_time().is_some());
+    let hangs = cut.hangs && cut.served.is_some() && !fails_over;
     let shortest = if hangs { CUT_OF_HANGING } else { SHORTEST_CUT };
     let lasts = shortest.max(for_failover).max(promised.map_or(Span::ZERO, |time| time + Span::secs(1)));
     let boot = scenario.boot.map_or(Span::ZERO, |boot| boot.lasts);

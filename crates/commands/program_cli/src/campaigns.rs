@@ -58,8 +58,10 @@ impl Stages for ProgramCampaigns {
         is_compose.then_some(DefaultTime { time: COMPOSE_TIME, is_test: false })
     }
 
-    fn least_seeds(&self, job: &Job<'_>) -> u64 {
-        StoreTest::rehearsed(job).filter(|store| store.has_mixtures).map_or(0, |store| store.mixtures().seeds_for_all())
+    fn least_seeds(&self, job: &Job<'_>, first: u64) -> u64 {
+        StoreTest::rehearsed(job)
+            .filter(|store| store.has_mixtures)
+            .map_or(0, |store| store.mixtures().seeds_for_all(first))
     }
 }
 

@@ -144,11 +144,15 @@ impl Mixtures {
         seeds.map(|seed| self.of_seed(Seed(seed))).collect::<BTreeSet<_>>().len()
     }
 
-    /// How many seeds it takes until each mixture has had one.
+    /// How many seeds from `first` on it takes until each mixture has had one.
     #[must_use]
-    pub fn seeds_for_all(&self) -> u64 {
-        let all = self.among_first(u64::MAX);
-        (1..=u64::MAX).find(|&seeds| self.among_first(seeds) == all).unwrap_or(1)
+    pub fn seeds_for_all(&self, first: u64) -> u64 {
+        let (all, mut seen) = (self.among_first(u64::MAX), BTreeSet::new());
+        let before_last = (first..u64::MAX).take_while(|&seed| {
+            seen.insert(self.of_seed(Seed(seed)));
+            seen.len() < all
+        });
+        before_last.count() as u64 + 1
     }
 
     /// Whether the mixture of this seed restarts all nodes together.
@@ -170,7 +174,7 @@ mod tests {
         let first = |known: &Rehearsal| [0, 1, 2, 3, 4].map(|seed| Mixtures::of(Some(known)).of_seed(Seed(seed)));
         let mut known = Rehearsal { leader: Some(LeaderRule::Writes), ..Rehearsal::default() };
         assert_eq!(first(&known), [0, 1, 2, 3, 4].map(Mixture::Random));
-        assert_eq!(Mixtures::of(Some(&known)).seeds_for_all(), RANDOM);
+        assert_eq!([0, 3].map(|first| Mixtures::of(Some(&known)).seeds_for_all(first)), [RANDOM; 2]);
         let served = Some(Probe { after: Span::secs(1), is_failover: true });
         let (node, delay, limit, harm, absent, hangs) = Default::default();
         known.cuts.push(Cut { node, delay, limit, served, harm, absent, hangs });

@@ -94,6 +94,9 @@ pub trait ProgressListener: Sync {
     /// Called when a run has finished. `failed` tells whether it failed.
     fn run_finished(&self, failed: bool);
 
+    /// Called after that if the run is that of a seed.
+    fn seed_finished(&self, _seed: Seed) {}
+
     /// Called as soon as a run has failed, before it is repeated. Runs do not finish in the order of their seeds.
     fn run_failed(&self, _run: &SeedResult) {}
 
@@ -318,6 +321,7 @@ impl Shared<'_> {
                 Ok(Some(run)) => {
                     let has_failed = run.has_failed() && !self.listener.accepts(&run);
                     self.listener.run_finished(has_failed);
+                    self.listener.seed_finished(run.seed);
                     batch.tally.add(&run);
                     batch.has_good_run |= !has_failed;
                     if has_failed && self.options.fail_fast {

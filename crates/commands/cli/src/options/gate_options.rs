@@ -109,10 +109,14 @@ impl GateOptions {
         time.filter(|_| self.seeds.is_none() && self.time.is_none())
     }
 
+    fn least_seeds(&self, job: &Job<'_>) -> u64 {
+        self.own_time(job).map_or(0, |_| STAGES.get().least_seeds(job, self.from))
+    }
+
     pub fn note_on_time(&self, job: &Job<'_>) -> Option<String> {
         let minutes = self.own_time(job)?.as_secs().div_ceil(60);
         let test = if is_test(job) { "test" } else { "gate" };
-        let extension = match STAGES.get().least_seeds(job) {
+        let extension = match self.least_seeds(job) {
             0 => String::new(),
             seeds => format!(", or up to {}min more to finish {seeds} seeds", LONGEST_EXTENSION.as_secs() / 60),
         };
@@ -162,7 +166,7 @@ impl GateOptions {
                 None => TimeLimit::None,
             },
             reports_late_findings: is_test(job) && self.time.is_none(),
-            least_seeds: self.own_time(job).map_or(0, |_| STAGES.get().least_seeds(job)),
+            needed_seeds: self.from..self.from.saturating_add(self.least_seeds(job)),
             ..Campaign::new(job, 0..0, files)
         }
     }

@@ -24,7 +24,7 @@ const RUNS_TO_EXPLAIN: u32 = 3;
 /// How long before the end of all work the search of a store's test ends at the latest.
 const AFTER_STORE_SEARCH: Duration = Duration::from_secs(7);
 
-/// By how much a strict limit is extended at most, so that a slow system gets its least number of seeds.
+/// By how much a strict limit is extended at most, so that a slow system gets the seeds that it needs.
 pub const LONGEST_EXTENSION: Duration = Duration::from_secs(8 * 60);
 
 /// The default of `--shrink-time` for protocols whose events take long.
@@ -228,7 +228,12 @@ impl Budget {
         Some((deadline + extension).saturating_duration_since((self.shared.clock.now)()))
     }
 
-    /// Extends a strict limit until this many runs have finished, or one has failed.
+    /// One of the runs for which the limit is extended has finished.
+    pub(super) fn note_needed_run(&self) {
+        self.update(|demand| demand.missing_runs = demand.missing_runs.saturating_sub(1));
+    }
+
+    /// Extends a strict limit until this many needed runs have finished, or any run has failed.
     pub(super) fn extend_for(&self, runs: u64) {
         self.update(|demand| demand.missing_runs = runs);
     }
@@ -280,7 +285,6 @@ impl Budget {
             self.update(|demand| {
                 demand.has_steady_run |= demand.steady_runs >= 0;
                 demand.steady_runs += 1;
-                demand.missing_runs = demand.missing_runs.saturating_sub(1);
                 demand.has_failed_run |= has_failed;
                 demand
                     .first_run

@@ -35,8 +35,8 @@ pub struct Campaign<'a> {
     pub limit: TimeLimit,
     /// Whether a finding gets its report even if that exceeds a strict limit.
     pub reports_late_findings: bool,
-    /// A strict limit is extended until this many seeds have run, unless one fails.
-    pub least_seeds: u64,
+    /// A strict limit is extended until these seeds have run, unless one fails.
+    pub needed_seeds: Range<u64>,
     pub clock: Clock,
     pub files: &'a Files,
 }
@@ -97,7 +97,7 @@ impl<'a> Campaign<'a> {
             saves_frequencies: false,
             limit: TimeLimit::None,
             reports_late_findings: false,
-            least_seeds: 0,
+            needed_seeds: 0..0,
             clock: Clock::real(),
             files,
         }

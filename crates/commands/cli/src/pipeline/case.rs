@@ -68,7 +68,7 @@ impl<'a> Pipeline<'a> {
         if campaign.reports_late_findings {
             budget.report_late_findings();
         }
-        budget.extend_for(campaign.least_seeds);
+        budget.extend_for(campaign.needed_seeds.end - campaign.needed_seeds.start);
         Self::with_budget(budget, job, campaign.options.jobs, campaign.files, listener)
     }
 

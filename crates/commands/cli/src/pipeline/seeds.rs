@@ -125,6 +125,12 @@ impl ProgressListener for Seeds<'_> {
         self.pipeline.budget.note_run(has_failed);
     }
 
+    fn seed_finished(&self, seed: Seed) {
+        if self.campaign.needed_seeds.contains(&seed.0) {
+            self.pipeline.budget.note_needed_run();
+        }
+    }
+
     fn run_failed(&self, run: &SeedResult) {
         self.report_all(&run.findings());
     }

@@ -34,8 +34,8 @@ pub trait Stages: Sync {
         None
     }
 
-    /// How many seeds it takes to try each kind of fault. The default time is extended for them.
-    fn least_seeds(&self, _job: &Job<'_>) -> u64 {
+    /// How many seeds from `first` on it takes to try each kind of fault. The default time is extended for them.
+    fn least_seeds(&self, _job: &Job<'_>, _first: u64) -> u64 {
         0
     }
 }

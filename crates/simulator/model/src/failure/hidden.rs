@@ -10,9 +10,14 @@ const MARK: &str = "Hiddencredential";
 /// Reduces a message to its words with `reduce`, for which a hidden credential is a value like any number. The
 /// placeholder stays, because the credential may have left words of its own there in a stored failure.
 pub(super) fn reduced(message: &str, reduce: impl Fn(&str) -> String) -> String {
-    let as_value = format!("0 {MARK} 0");
-    let words = reduce(&message.replace(HIDDEN, &as_value)).replace(&as_value, HIDDEN).replace(MARK, HIDDEN);
-    if words.split(' ').all(|word| word == HIDDEN) { String::new() } else { words }
+    let (as_value, plain) = (format!("0 {MARK} 0"), reduce(&message.replace(HIDDEN, "0")));
+    if plain.is_empty() || !message.contains(HIDDEN) {
+        return plain;
+    }
+    let marked = reduce(&message.replace(HIDDEN, &as_value)).replace(&as_value, HIDDEN).replace(MARK, HIDDEN);
+    // The mark can change what else is dropped, as within quotes. The placeholder then follows the words.
+    let letters = |text: &str| text.replace(HIDDEN, "").replace(|char: char| !char.is_alphabetic(), "");
+    if letters(&marked) == letters(&plain) { marked } else { format!("{plain} {HIDDEN}") }
 }
 
 /// Whether two texts are equal, or differ only in punctuation and where one of them has a hidden credential.
@@ -58,6 +63,7 @@ mod tests {
         for token in ["4f9c21d7e0", "open-sesame", "'open-sesame'", "<hidden>"] {
             assert!(exit_with(&format!("session {token} is lost")).recurs_as(&now), "{token}");
         }
+        assert!(exit_with("bad key 'session:4f9c21d7e0'").recurs_as(&exit_with("bad key 'session:<hidden>'")));
         assert!(!exit_with("session 4f9c21d7e0 is locked").recurs_as(&now));
         assert!(!exit_with("session <hidden> is not lost").recurs_as(&now));
         assert!(!exit_with("session 4f9c21d7e0 is not lost").recurs_as(&now));

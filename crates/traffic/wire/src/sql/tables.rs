@@ -31,7 +31,7 @@ fn alias(tokens: &[Token]) -> Option<&str> {
     (!is_among(&next.text.to_ascii_uppercase(), "FORCE NATURAL PARTITION STRAIGHT_JOIN USE")).then_some(&next.text)
 }
 
-/// The aliases or tables before the columns that an `UPDATE` sets. Returns `None` if a column has no qualifier.
+/// The aliases or tables before the columns that an `UPDATE` sets. That of a bare column is empty.
 fn updated(tokens: &[Token]) -> Option<Vec<&str>> {
     let mut depth = 0_isize;
     let assignments = tokens[tokens.iter().position(|token| token.syntax() == "SET")? + 1..].split(|token| {
@@ -40,9 +40,9 @@ fn updated(tokens: &[Token]) -> Option<Vec<&str>> {
     });
     let qualifiers = assignments.map(|assignment| {
         let length = assignment.iter().take_while(|token| matches!(token.syntax(), "" | ".")).count();
-        Some(&*assignment[length.checked_sub(3)?].text)
+        length.checked_sub(3).map_or("", |place| &assignment[place].text)
     });
-    qualifiers.collect()
+    Some(qualifiers.collect())
 }
 
 /// For the tokens after `DELETE`: those that name its targets if it has a join, and how many precede its tables.
@@ -98,8 +98,9 @@ pub(super) fn named_in(tokens: &[Token], dialect: Dialect) -> Vec<TableUse> {
         expected = Some(start).filter(|_| write != Some(WriteKind::Insert));
         let is_function = |rest: &[Token]| write != Some(WriteKind::Insert) && syntax_at(rest, 0) == "(";
         let Some((table, rest)) = table_at(&tokens[next..]).filter(|(_, rest)| !is_function(rest)) else { continue };
-        let is_target = |name: &&str| name.eq_ignore_ascii_case(alias(rest).unwrap_or(&table.name));
         // Only the schema says to which table a bare column belongs, so the first is assumed.
+        let own = alias(rest).unwrap_or(&table.name);
+        let is_target = |name: &&str| name.eq_ignore_ascii_case(own) || name.is_empty() && is_first;
         let write = write.filter(|_| targets.as_ref().map_or(is_first, |names| names.iter().any(is_target)));
         is_first &= write.is_none();
         let found = TableUse { table, write, is_nested: write.is_some() && outer.contains(&None) };
@@ -148,6 +149,7 @@ mod tests {
             ("UPDATE a JOIN b USING (id) SET b.x = IF(y, a.x = 1, 0)", "a, b Update"),
             ("UPDATE IGNORE (a AS t, s.b) STRAIGHT_JOIN c SET t.x = 1, s.b.x=@y", "a Update, s.b Update, c"),
             ("UPDATE a, b JOIN (SELECT id FROM c) t SET x = 1", "a Update, b, c"),
+            ("UPDATE a JOIN b t ON 1 SET t.x = 1, y = 2", "a Update, b Update"),
             ("UPDATE quick JOIN JSON_TABLE(x) j SET y = 1", "quick Update"),
             ("DELETE a.*, b FROM a JOIN b USING (id) JOIN c", "a Delete, b Delete, c"),
             ("DELETE x FROM t JOIN t AS x ON 1", "t, t Delete"),

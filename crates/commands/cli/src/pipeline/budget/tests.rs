@@ -62,6 +62,7 @@ fn a_slow_store_gets_more_time_until_it_has_its_seeds_or_one_fails() {
                 clock.pass(1);
                 if clock.seconds().is_multiple_of(50) {
                     budget.note_run(clock.seconds() == 50 * failing_run);
+                    budget.note_needed_run();
                 }
                 budget.shared.poll();
             }

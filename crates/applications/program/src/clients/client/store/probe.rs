@@ -204,10 +204,11 @@ impl Requester<'_> {
             }
         };
         let read = async {
+            let deadline = self.store.now() + ANSWER_WHEN_CUT_OFF.0;
             match self.get(old, place, ANSWER_WHEN_CUT_OFF).await {
                 Some((_, answer)) if values_in(&answer).is_empty() => self.add(Sample::Refused(answer)),
-                Some(_) => {}
-                None => self.store.report(StoreEvent::CutOffHangs),
+                None if self.store.now() >= deadline => self.store.report(StoreEvent::CutOffHangs),
+                _ => {}
             }
         };
         tasks::all([Box::pin(write) as Task<'_, ()>, Box::pin(read)]).await;
