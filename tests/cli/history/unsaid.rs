@@ -67,7 +67,7 @@ fn concurrent_appends(seed: u64) -> String {
         clients[client] = match clients[client].take() {
             None => {
                 let (f, value) =
-                    if bits / 10 % 3 == 0 { ("get", String::new()) } else { ("append", format!("{step};")) };
+                    if (bits / 10).is_multiple_of(3) { ("get", String::new()) } else { ("append", format!("{step};")) };
                 record("invoke", f, &value);
                 Some((f, value, false))
             }

@@ -118,7 +118,7 @@ impl Investigation<'_, '_> {
                 self.conclusion.blind_spot = Some(Unjudged::UnreadableTable);
             }
             Err(NoControl::Unreadable) => {
-                self.conclusion.blind_spot = self.conclusion.blind_spot.or(Some(Unjudged::Unread))
+                self.conclusion.blind_spot = self.conclusion.blind_spot.or(Some(Unjudged::Unread));
             }
         }
         Ok(end.unwrap_or(AttemptEnd::Inconclusive))
