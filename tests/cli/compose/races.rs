@@ -30,7 +30,7 @@ fn without_rows_a_lost_update_shows_in_the_answers_and_can_be_kept_or_accepted()
     expect(&lab, 1, "test --corpus kept --corpus-only");
     let web = lab.read("web.py");
     lab.write("web.py", &format!("{web}FIXED = True\n"));
-    expect(&lab, 0, "test --corpus kept --corpus-only");
+    assert_has(&expect(&lab, 5, "test --corpus kept --corpus-only").out, &["no longer makes the call", "VACUOUS"]);
     lab.write("web.py", &web);
     lab.write(".seedstorm-accept", "request_race PUT /counts/#\n");
     assert_has(&expect(&lab, 0, TEST).out, &["1 accepted finding"]);
