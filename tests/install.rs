@@ -243,8 +243,8 @@ fn packages_are_enough_for_the_program_and_for_other_crates() {
 
     // A protocol and a service, as they are shown to users.
     let users = folder.path().join("users");
-    let service = "seedstorm-tokio = { version = \"0.7\", features = [\"sim\"] }";
-    write_users(&users, &[("ring", &format!("seedstorm = \"0.7\"\n{SERDE}")), ("text", service)]);
+    let service = "seedstorm-tokio = { version = \"0.8\", features = [\"sim\"] }";
+    write_users(&users, &[("ring", &format!("seedstorm = \"0.8\"\n{SERDE}")), ("text", service)]);
     let readme = fs::read_to_string(tokio.join("README.md")).unwrap();
     write(&users.join("text/src/main.rs"), block(&readme, "rust"));
     write(&users.join("scenario.json"), block(&readme, "json"));

@@ -1,4 +1,4 @@
-# Builds and checks the packages. For a tag such as v0.7.0, it also attaches them to a draft of a GitHub release. It
+# Builds and checks the packages. For a tag such as v0.8.0, it also attaches them to a draft of a GitHub release. It
 # uploads nothing to a package registry.
 name: Release
 
