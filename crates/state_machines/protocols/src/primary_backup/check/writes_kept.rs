@@ -4,12 +4,13 @@
 //! always measured.
 
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 
 use crate::coordination::Revision;
 use crate::losses::Losses;
 use crate::primary_backup::{Fact, PrimaryBackup, PrimaryBackupConfig, Server};
 use crate::raft::{Index, LogEntry};
-use seedstorm_base::ids::OpId;
+use seedstorm_base::ids::{NodeId, OpId};
 use seedstorm_kv::lookup::Lookup;
 use seedstorm_model::property::measure::Measure;
 use seedstorm_model::property::{
@@ -25,6 +26,8 @@ pub struct WritesKept<const PROMISED: bool> {
     is_new: bool,
     /// The confirmed writes that were not lost, and when they were confirmed.
     confirmed: BTreeMap<OpId, Time>,
+    /// A server that is known to have them all. A long run would otherwise read its whole log after each fault.
+    has_all: Option<NodeId>,
     losses: Losses,
     /// The last entry that each server had executed.
     executed: Vec<Index>,
@@ -32,7 +35,10 @@ pub struct WritesKept<const PROMISED: bool> {
 
 impl<const PROMISED: bool> WritesKept<PROMISED> {
     /// Compares the writes of the newest primary with the confirmed ones.
-    fn judge(&mut self, now: Time, server: &Server) -> Evaluation {
+    fn judge(&mut self, now: Time, node: NodeId, server: &Server) -> Evaluation {
+        if self.has_all.replace(node) == Some(node) {
+            return Evaluation::Held;
+        }
         let log = server.log();
         let there: Lookup<OpId, ()> =
             (1..=log.last().index).filter_map(|index| Some((log.entry(index)?.command().id()?, ()))).collect();
@@ -75,6 +81,7 @@ impl<const PROMISED: bool> Property<PrimaryBackup> for WritesKept<PROMISED> {
             newest: 0,
             is_new: false,
             confirmed: BTreeMap::new(),
+            has_all: None,
             losses: Losses::default(),
             executed,
         }
@@ -85,8 +92,10 @@ impl<const PROMISED: bool> Property<PrimaryBackup> for WritesKept<PROMISED> {
     }
 
     fn on_fact(&mut self, _at: EventContext, fact: &Fact) -> Evaluation {
-        if let Fact::Promoted { view } = *fact {
-            (self.newest, self.is_new) = (self.newest.max(view), true);
+        match *fact {
+            Fact::Promoted { view } => (self.newest, self.is_new) = (self.newest.max(view), true),
+            Fact::Dropped { .. } => self.has_all = None,
+            _ => {}
         }
         Evaluation::Skip
     }
@@ -97,13 +106,16 @@ impl<const PROMISED: bool> Property<PrimaryBackup> for WritesKept<PROMISED> {
         if server.is_primary() {
             let ids = (before + 1..=server.commit()).filter_map(|index| server.log().entry(index)?.command().id());
             for id in ids {
-                self.confirmed.entry(id).or_insert(at.now);
+                if let Entry::Vacant(new) = self.confirmed.entry(id) {
+                    new.insert(at.now);
+                    self.has_all.take_if(|node| *node != at.node);
+                }
             }
         }
         if self.is_new && server.is_primary() && server.view().number == self.newest {
             self.is_new = false;
             let is_failover = !self.confirmed.is_empty();
-            let result = self.judge(at.now, server);
+            let result = self.judge(at.now, at.node, server);
             if is_failover && matches!(result, Evaluation::Held) {
                 self.losses.add(at.now, &[]);
             }
@@ -114,14 +126,18 @@ impl<const PROMISED: bool> Property<PrimaryBackup> for WritesKept<PROMISED> {
     }
 
     fn on_checkpoint(&mut self, now: Time, nodes: ClusterView<'_, PrimaryBackup>) -> Evaluation {
-        let primaries = nodes.up_nodes().filter(|view| !view.mid_turn).filter_map(|view| view.state.server());
-        match primaries.filter(|server| server.is_primary() && server.view().number >= self.newest).last() {
-            Some(server) => self.judge(now, server),
+        let servers = nodes.up_nodes().filter(|view| !view.mid_turn);
+        let servers = servers.filter_map(|view| Some((view.node, view.state.server()?)));
+        match servers.filter(|(_, server)| server.is_primary() && server.view().number >= self.newest).last() {
+            Some((node, server)) => self.judge(now, node, server),
             None => Evaluation::Skip,
         }
     }
 
     fn on_world_event(&mut self, now: Time, event: &WorldEvent) -> Evaluation {
+        if let WorldEvent::Crash { node, .. } | WorldEvent::Boot { node, .. } = *event {
+            self.has_all.take_if(|known| *known == node);
+        }
         self.losses.on_world_event(now, event);
         Evaluation::Skip
     }

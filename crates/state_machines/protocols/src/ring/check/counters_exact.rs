@@ -41,6 +41,40 @@ fn bounds(additions: &[Addition], [began, ended]: [Time; 2], lost: Option<&LostD
     bounds
 }
 
+/// The additions to one counter, in the order in which they began.
+#[derive(Default)]
+struct Counter {
+    additions: Vec<Addition>,
+    /// So many of the first ones count alike for all later reads, until another disk is lost.
+    settled: usize,
+    settled_bounds: [i64; 2],
+    losses: usize,
+}
+
+impl Counter {
+    /// The [`bounds`] of a read that began no earlier than the one before it.
+    fn next_bounds(&mut self, [began, ended]: [Time; 2], lost: Option<&LostDisks>) -> [i64; 2] {
+        let losses = lost.map_or(0, |lost| lost.until(ended));
+        if losses != self.losses {
+            (self.settled, self.settled_bounds, self.losses) = (0, [0; 2], losses);
+        }
+        let is_settled = |&&(_, invoked, returned): &&Addition| match returned {
+            Some((confirmed, Ended::Ok)) => confirmed < began,
+            _ => invoked < began,
+        };
+        let rest = &self.additions[self.settled..];
+        let (settled, open) = rest.split_at(rest.iter().take_while(is_settled).count());
+        let open = &open[..open.partition_point(|&(_, invoked, _)| invoked < ended)];
+        let plus = |[least, most]: [i64; 2], additions| {
+            let [fewer, more] = bounds(additions, [began, ended], lost);
+            [least + fewer, most + more]
+        };
+        self.settled += settled.len();
+        self.settled_bounds = plus(self.settled_bounds, settled);
+        plus(self.settled_bounds, open)
+    }
+}
+
 impl<const PROMISED: bool> Property<Ring> for CountersExact<PROMISED> {
     const NAME: &'static str = if PROMISED { "counters_exact" } else { "no_lost_counts" };
     const ABOUT: &'static str = if PROMISED {
@@ -73,18 +107,18 @@ impl<const PROMISED: bool> Property<Ring> for CountersExact<PROMISED> {
     }
 
     fn on_history(&mut self, now: Time, history: &History<Op, Reply>) -> (Time, Evaluation) {
-        let mut additions: BTreeMap<Key, Vec<Addition>> = BTreeMap::new();
+        let mut counters: BTreeMap<Key, Counter> = BTreeMap::new();
         for operation in &history.operations {
             if let Op::Add(key, amount) = operation.op {
-                additions.entry(key).or_default().push((amount, operation.invoked, operation.returned));
+                counters.entry(key).or_default().additions.push((amount, operation.invoked, operation.returned));
             }
         }
         let mut result = (now, Evaluation::Skip);
         for read in &history.operations {
             let (Op::Count(key), Some(Reply::Answer(Answer::Count(count)))) = (&read.op, &read.reply) else { continue };
             let ended = read.returned.map_or(now, |(at, _)| at);
-            let of_key = additions.get(key).map_or(&[][..], Vec::as_slice);
-            let [least, most] = bounds(of_key, [read.invoked, ended], PROMISED.then_some(&self.lost));
+            let counter = counters.entry(*key).or_default();
+            let [least, most] = counter.next_bounds([read.invoked, ended], PROMISED.then_some(&self.lost));
             if (least..=most).contains(count) {
                 result = (now, Evaluation::Held);
                 continue;
@@ -93,5 +127,37 @@ impl<const PROMISED: bool> Property<Ring> for CountersExact<PROMISED> {
             return (ended, evidence.value("count", count).value("least", least).value("most", most).into());
         }
         result
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use seedstorm_base::ids::NodeId;
+    use seedstorm_base::rng::{RandomSource, RngKey, Seed};
+    use seedstorm_base::time::Span;
+
+    #[test]
+    fn settled_additions_change_no_bounds() {
+        let at = |millis| Time::ZERO + Span::ms(millis);
+        for seed in 0..50 {
+            let mut rng = RngKey::new(Seed(seed)).stream();
+            let mut lost = LostDisks::with_quorums(1, 2);
+            for node in 0..3 {
+                let loss = WorldEvent::Crash { node: NodeId(node), lost_disk: true };
+                lost.on_world_event(at(u64::from(node) * 20 + rng.below(20)), &loss);
+            }
+            let mut counter = Counter::default();
+            for began in 0..60 {
+                let answer = [Some(Ended::Ok), Some(Ended::Ok), Some(Ended::Fail), None][rng.below(4) as usize];
+                let returned = answer.map(|answer| (at(began + rng.below(8)), answer));
+                counter.additions.push((rng.below(9) as i64 - 4, at(began), returned));
+            }
+            for began in 0..70 {
+                let period = [at(began), at(began + rng.below(8))];
+                let expected = bounds(&counter.additions, period, Some(&lost));
+                assert_eq!(counter.next_bounds(period, Some(&lost)), expected, "seed {seed} at {began}");
+            }
+        }
     }
 }

@@ -63,22 +63,45 @@ struct Reads<'a> {
     stale: Vec<Stale<'a>>,
 }
 
-/// The writes of each key. Deletions have no value.
-fn writes_by_key(history: &History<Op, Reply>) -> BTreeMap<Key, Vec<(Option<&Value>, Period)>> {
-    let mut writes: BTreeMap<Key, Vec<_>> = BTreeMap::new();
-    for operation in &history.operations {
-        let value = match &operation.op {
-            Op::Write(_, value) => Some(value),
-            Op::Delete(_) => None,
-            _ => continue,
-        };
-        writes.entry(operation.op.key()).or_default().push((value, (operation.invoked, confirmed(operation))));
+/// The writes of one key, arranged so that a read looks only at those near its own time.
+#[derive(Default)]
+struct Writes<'a> {
+    /// In the order in which they began, with the deletions.
+    all: Vec<Period>,
+    deletions: Vec<Period>,
+    /// For each deletion, the latest time at which it or an earlier one may have taken place.
+    deleted_by: Vec<Time>,
+    /// The latest time at which each value may have been written.
+    written_by: BTreeMap<&'a Value, Time>,
+}
+
+fn writes_by_key(history: &History<Op, Reply>) -> BTreeMap<Key, Writes<'_>> {
+    let mut by_key: BTreeMap<Key, Writes<'_>> = BTreeMap::new();
+    for operation in history.operations.iter().filter(|it| matches!(it.op, Op::Write(..) | Op::Delete(_))) {
+        let writes = by_key.entry(operation.op.key()).or_default();
+        let period = (operation.invoked, confirmed(operation));
+        // A write that was not confirmed may take place at any later time.
+        let latest = confirmed(operation).unwrap_or(Time::MAX);
+        writes.all.push(period);
+        if let Op::Write(_, value) = &operation.op {
+            writes.written_by.entry(value).or_insert(latest);
+        } else {
+            writes.deletions.push(period);
+            writes.deleted_by.push(writes.deleted_by.last().map_or(latest, |&earlier| earlier.max(latest)));
+        }
     }
-    writes
+    by_key
+}
+
+/// The writes that began after `from` and were confirmed by `until`, with these two times of each.
+fn between(writes: &[Period], from: Time, until: Time) -> impl Iterator<Item = [Time; 2]> + Clone {
+    let later = &writes[writes.partition_point(|&(began, _)| began <= from)..];
+    let begun = later.iter().take_while(move |&&(began, _)| began <= until);
+    begun.filter_map(move |&(began, confirmed)| Some([began, confirmed.filter(|&at| at <= until)?]))
 }
 
 fn reads<'a>(history: &'a History<Op, Reply>, lost: &LostDisks) -> Reads<'a> {
-    let writes = writes_by_key(history);
+    let (writes, none) = (writes_by_key(history), Writes::default());
     let mut reads = Reads::default();
     let mut last: BTreeMap<ClientId, &Operation<Op, Reply>> = BTreeMap::new();
     for read in &history.operations {
@@ -86,29 +109,16 @@ fn reads<'a>(history: &'a History<Op, Reply>, lost: &LostDisks) -> Reads<'a> {
         let (Op::Read(key), Some(Reply::Answer(Answer::Values(values)))) = (&read.op, &read.reply) else { continue };
         reads.all += 1;
         reads.several += u64::from(values.len() > 1);
-        let of_key = writes.get(key).map_or(&[][..], Vec::as_slice);
-        // A write that was not confirmed may take place at any later time.
-        let ended = |value: &Value| {
-            let write = of_key.iter().find(|(written, _)| *written == Some(value));
-            write.map_or(Time::ZERO, |(_, (_, confirmed))| confirmed.unwrap_or(Time::MAX))
-        };
+        let of_key = writes.get(key).unwrap_or(&none);
+        let ended = |value: &Value| of_key.written_by.get(value).copied().unwrap_or(Time::ZERO);
         let read_ended = read.returned.map_or(Time::MAX, |(at, _)| at);
-        let deletions = of_key
-            .iter()
-            .filter(|(value, (began, _))| value.is_none() && *began <= read_ended)
-            .map(|(_, period)| *period);
         let shows_deletion = values.is_empty() || values.iter().any(is_tombstone);
-        let shown = deletions.clone().filter(|_| shows_deletion).map(|(_, confirmed)| confirmed.unwrap_or(Time::MAX));
+        let deletions = of_key.deletions.partition_point(|&(began, _)| began <= read_ended);
+        let shown = of_key.deleted_by[..deletions].last().copied().filter(|_| shows_deletion);
         let newest = values.iter().map(ended).chain(shown).max().unwrap_or(Time::ZERO);
-        let is_deleted = |value| {
-            let written = ended(value);
-            deletions
-                .clone()
-                .any(|(began, confirmed)| began > written && confirmed.is_some_and(|at| at <= read.invoked))
-        };
+        let is_deleted = |value| between(&of_key.deletions, ended(value), read.invoked).next().is_some();
         reads.deleted += u64::from(!shows_deletion && values.iter().any(is_deleted));
-        let periods = of_key.iter().filter_map(|&(_, (began, confirmed))| Some([began, confirmed?]));
-        let mut missed = periods.filter(|&[began, confirmed]| began > newest && confirmed <= read.invoked);
+        let mut missed = between(&of_key.all, newest, read.invoked);
         if let Some(confirmed) = missed.clone().map(|[_, confirmed]| confirmed).min() {
             let is_excused = missed.all(|write| lost.excuses(write, read_ended));
             reads.stale.push(Stale { read, values, confirmed, is_excused });

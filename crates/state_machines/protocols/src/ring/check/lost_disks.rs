@@ -25,7 +25,10 @@ pub(super) struct LostDisks {
 
 impl LostDisks {
     pub(super) fn new(config: &RingConfig) -> Self {
-        let (overlap, write) = (config.overlap() as usize, config.params.write as usize);
+        Self::with_quorums(config.overlap() as usize, config.params.write as usize)
+    }
+
+    pub(super) fn with_quorums(overlap: usize, write: usize) -> Self {
         Self { overlap, write, losses: Vec::new(), empty: VecSet::new(), too_many: Vec::new() }
     }
 
@@ -51,14 +54,18 @@ impl LostDisks {
         }
     }
 
+    /// How many disks were lost by this time. Reads that end after as many losses have the same excuses.
+    pub(super) fn until(&self, time: Time) -> usize {
+        self.losses.partition_point(|&lost| lost <= time)
+    }
+
     /// Whether a read that ended at `read` may miss a write that began and was confirmed at these times.
     pub(super) fn excuses(&self, [began, confirmed]: [Time; 2], read: Time) -> bool {
         if self.losses.is_empty() {
             return false;
         }
-        let until = |time: Time| self.losses.partition_point(|&lost| lost <= time);
-        let was_under_way = until(confirmed) > self.losses.partition_point(|&lost| lost < began);
+        let was_under_way = self.until(confirmed) > self.losses.partition_point(|&lost| lost < began);
         let was_wiped_out = self.too_many.iter().any(|&[from, to]| from <= read && began <= to);
-        until(read) >= self.overlap.max(1) && (was_under_way || was_wiped_out)
+        self.until(read) >= self.overlap.max(1) && (was_under_way || was_wiped_out)
     }
 }
