@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks that what users stored or wrote with 0.5.0 to 0.7.0 and the released commits 3420fd6, 7d0cfa1d and d9cf7768 still works.
+# Checks that what users stored or wrote with 0.5.0 to 0.8.0 and the released commits 3420fd6, 7d0cfa1d and d9cf7768 still works.
 #
 #     check.sh files PROGRAM   runs the stored files with this build of seedstorm
 #     check.sh code            builds and tests the crates in code/ against this checkout, in its target directory
@@ -17,8 +17,10 @@
 #   programs/       installed programs, client programs, a Maelstrom node, and their reproducers (7d0cfa1d)
 #   applications/   Compose files with a test that tolerates faults, their reproducers, and a packed image (d9cf7768)
 #   suites/         a project for `test`, with a reproducer, a corpus, shards, accepted findings and a sweep (0.5.0)
-#   races/          a project with a race of two requests, with a reproducer, a corpus and results (0.6.0 and 0.7.0)
+#   races/          a project with a race of two requests, with a reproducer, a corpus and results (0.6.0 to 0.8.0)
 #   cluster/        a store for `cluster`, with its printed scenario, a reproducer, a corpus and results (0.7.0)
+#   members/        the same for a store whose membership changes (0.8.0)
+#   transactions/   the same for PostgreSQL, with `--sql` (0.8.0)
 #   expected/       the exit code and the verdict of each command
 #
 # Runs of state machines must equal those of 7d0cfa1d, event for event. One Raft reproducer of 3420fd6 predates a
@@ -115,6 +117,7 @@ check_state_machines() {
   expect reproducer-0.5 "$seedstorm" replay reproducers/raft-0.5.reproducer.json --json
   expect reproducer-0.6 "$seedstorm" replay reproducers/paxos-0.6.reproducer.json --json
   expect reproducer-0.7 "$seedstorm" replay reproducers/raft-0.7.reproducer.json --json
+  expect reproducer-0.8 "$seedstorm" replay reproducers/ring-0.8.reproducer.json --json
   expect corpus "$seedstorm" gate --corpus corpus --json
   expect merge "$seedstorm" merge shards --json
   expect history-kv "$seedstorm" history histories/kv.edn --json
@@ -126,11 +129,21 @@ check_state_machines() {
   expect sweep "$seedstorm" sweep sweep/loss.json --out sweep/new --baseline sweep/results/cells.json --json
   expect sweep-in-turn "$seedstorm" sweep sweep/in-turn.json --out sweep/new-in-turn --baseline sweep/in-turn/cells.json --json
   expect sweep-spread "$seedstorm" sweep sweep/spread.json --out sweep/new-spread --baseline sweep/spread/cells.json --json
+  expect sweep-sizes "$seedstorm" sweep sweep/sizes.json --out sweep/new-sizes --baseline sweep/sizes/cells.json --json
   expect resume "$seedstorm" sweep sweep/loss.json --out sweep/results --json
   expect model-holds "$seedstorm" explore models/small-model-holds.json --json
   expect reproducer-model "$seedstorm" replay models/small-model.reproducer.json --json
   expect reproducer-raft "$seedstorm" replay models/raft-95.reproducer.json --json
   expect run-counted "$seedstorm" run models/counted-losses.json --seed 1 --json
+}
+
+# check_store DIRECTORY SEED: checks the files of `cluster` in a directory beside the current one.
+check_store() {
+  cd "../$1" || exit 1
+  expect "program-$1" "$seedstorm" run cluster.yaml --seed "$2" --json
+  expect "reproducer-program-$1" "$seedstorm" replay ./*.reproducer.json --json
+  expect "program-$1-corpus" "$seedstorm" gate --corpus regressions --json
+  expect "program-$1-merge" "$seedstorm" merge results.json --json
 }
 
 check_programs() {
@@ -154,11 +167,9 @@ check_programs() {
   done
   tar -xf packed.tar
   expect reproducer-program-packed "$seedstorm" replay p/run.reproducer.json --json
-  cd ../cluster || exit 1
-  expect program-cluster "$seedstorm" run cluster.yaml --seed 0 --json
-  expect reproducer-program-cluster "$seedstorm" replay stale-read.reproducer.json --json
-  expect program-cluster-corpus "$seedstorm" gate --corpus regressions --json
-  expect program-cluster-merge "$seedstorm" merge results.json --json
+  check_store cluster 0
+  if require curl; then check_store members 1; fi
+  if require /usr/lib/postgresql; then check_store transactions 1; fi
   cd ../suites || exit 1
   if require redis-server && require /usr/lib/python3/dist-packages/redis; then
     expect reproducer-program-suite "$seedstorm" replay lost-note.reproducer.json --json
@@ -172,6 +183,9 @@ check_programs() {
     expect program-race-merge "$seedstorm" merge results.json --json
     expect reproducer-program-race-0.7 "$seedstorm" replay lost-like-0.7.reproducer.json --json
     expect program-race-merge-0.7 "$seedstorm" merge results-0.7.json --json
+    expect reproducer-program-race-0.8 "$seedstorm" replay lost-like-0.8.reproducer.json --json
+    expect program-race-corpus-0.8 "$seedstorm" test --corpus regressions-0.8 --corpus-only
+    expect program-race-merge-0.8 "$seedstorm" merge results-0.8.json --json
     expect program-race-accepted "$seedstorm" test --faults races --accept-file accepted.txt --recheck-every 0
   fi
 }
