@@ -261,7 +261,7 @@ impl History {
         let mut joint = JointCoverage { earlier_commands: self.commands.saturating_sub(1), ..JointCoverage::default() };
         // Attempts in two tests can have the same key, and the one that has failed decides.
         attempts.sort_by_key(|(_, trace)| (!trace.is_tried, trace.violation.is_some()));
-        let (mut work_left, mut pairs_left) = (BTreeMap::new(), BTreeSet::new());
+        let (mut work_left, mut pairs_left, mut unfinished) = (BTreeMap::new(), BTreeSet::new(), BTreeSet::new());
         for (Key { route: hash, attempt, .. }, trace) in attempts {
             let route = self.routes.entry(hash).or_default();
             if let Some(needed_repetition) = trace.violation {
@@ -276,18 +276,24 @@ impl History {
             route.has_work_left = *has_work;
             route.raced.extend((trace.is_pair && trace.is_tried).then_some(attempt));
             pairs_left.extend((trace.is_pair && !route.raced.contains(&attempt)).then_some(hash));
+            unfinished.extend((!trace.is_finished).then_some(hash));
             joint.planned_runs += u64::from(trace.is_required && is_whole);
             joint.runs += u64::from(trace.is_required && is_whole && is_tried);
         }
-        self.judge(write_routes, is_whole.then_some(&pairs_left));
+        self.judge(write_routes, is_whole.then_some(&pairs_left), &unfinished);
         JointCoverage { changed_routes: work_left.keys().filter(|hash| new.contains_key(hash)).count() as u64, ..joint }
     }
 
     /// An unfinished search takes over what earlier ones have judged. Only a whole walk knows which routes have pairs
-    /// that no command has raced, and what keeps a route from being judged.
-    fn judge(&mut self, routes: &mut Vec<WriteRoute>, pairs_left: Option<&BTreeSet<u64>>) {
+    /// that no command has raced, and what keeps a route from being judged. The last pass may still judge an
+    /// `unfinished` route.
+    fn judge(&mut self, routes: &mut Vec<WriteRoute>, pairs_left: Option<&BTreeSet<u64>>, unfinished: &BTreeSet<u64>) {
         for route in routes.iter_mut() {
-            let is_finished = !self.is_unfinished && route.not_judged != Some(Unjudged::PairsLeft);
+            let may_improve = match route.not_judged {
+                Some(Unjudged::PairsLeft) => true,
+                _ => !route.is_at_least_partly_judged() && unfinished.contains(&content_hash(&route.route)),
+            };
+            let is_finished = !self.is_unfinished && !may_improve;
             let is_final = pairs_left.is_some() && (is_finished || route.obstacle.is_some_and(|it| !it.is_partial()));
             let earlier = self.judged.remove(&route.route).filter(|_| !is_final);
             if let Some(earlier) = earlier.filter(|earlier| earlier.not_judged < route.not_judged) {

@@ -13,13 +13,14 @@ use crate::test::calls::work::Certainty;
 
 const ALONE: (u64, u64) = (0, 1);
 
-/// A seed in which a confirmation ends after the recording, and after the finding that it has relied on is dismissed.
-const RARE: u64 = 39_717;
+/// In the first seed, a confirmation ends after the recording, and after the finding that it has relied on is
+/// dismissed. In the second, only the last pass judges a route.
+const RARE: [u64; 2] = [39_717, 2_199];
 
 /// `SEEDSTORM_TEST_SCALE=100` checks 100,000.
 fn suites() -> impl Iterator<Item = (u64, FakeSuite, usize)> {
     let scale: u64 = std::env::var("SEEDSTORM_TEST_SCALE").map_or(1, |scale| scale.parse().unwrap());
-    (0..1_000 * scale).chain([RARE]).map(|seed| (seed, FakeSuite::draw(seed), [1, 1, 2, 2, 3, 4, 8][seed as usize % 7]))
+    (0..1_000 * scale).chain(RARE).map(|seed| (seed, FakeSuite::draw(seed), [1, 1, 2, 2, 3, 4, 8][seed as usize % 7]))
 }
 
 fn results(command: &Command<'_>) -> CallResults {
@@ -62,6 +63,7 @@ fn more_time_loses_no_attempt_and_no_violation() {
             let (earlier, later) = (CallCounts::of(&before), CallCounts::of(&now));
             // The complete search takes the place of a reduced walk.
             if suite.has_history && command.planner.has_only_last_pass() {
+                before = now;
                 continue;
             }
             assert!(later.attempts >= earlier.attempts && later.tried_routes >= earlier.tried_routes, "seed {seed}");
@@ -112,7 +114,10 @@ fn each_finding_is_announced_and_then_confirmed_dismissed_or_left_unconfirmed() 
         }
         for (id, observation, closed) in command.planner.ledger.fates() {
             let is_real = !matches!(suite.attempts[id as usize].truth, Truth::Flaky | Truth::Explained);
-            assert!(!is_real || !matches!(closed, Some(Closed::Dismissed(_))), "seed {seed}: {observation:?}");
+            // A suspicion of a reduced walk gives way to an equal one of the complete search.
+            let is_renewed = observation.certainty == Certainty::Suspected && results.has_equal(&observation.finding);
+            let is_lost = matches!(closed, Some(Closed::Dismissed(_))) && !(suite.has_history && is_renewed);
+            assert!(!is_real || !is_lost, "seed {seed}: {observation:?}");
         }
     }
 }
