@@ -275,11 +275,17 @@ impl Ledger {
         })
     }
 
-    /// Closes the findings of reduced walks, if this walk has all tests. It must have made all but its last pass.
+    /// Closes the findings of reduced walks, if this walk has all tests. It must have made all but its last pass. A
+    /// finding whose attempt waits for that stays.
     pub(super) fn close_reduced_walks(&mut self) -> Vec<Event> {
         let (first, is_whole) = (self.first, self.is_whole());
         self.reduced.is_closed = is_whole;
-        self.close(&|record| (is_whole && record.entry < first).then_some(Dismissal::LaterTests))
+        let key = |entry: &Entry| (entry.planned.key.route, entry.planned.key.attempt);
+        let waits = |entry: &&Entry| entry.planned.is_own && !entry.checks.last().is_some_and(|last| last.knew_all);
+        let is_awaited = |old: &Entry| self.entries[first..].iter().filter(waits).any(|new| key(new) == key(old));
+        let is_decided = |&entry: &usize| is_whole && entry < first && !is_awaited(&self.entries[entry]);
+        let decided: BTreeSet<usize> = self.open().map(|record| record.entry).filter(is_decided).collect();
+        self.close(&|record| decided.contains(&record.entry).then_some(Dismissal::LaterTests))
     }
 
     /// Closes the findings for which there is a reason. Nothing else ever closes one.

@@ -28,7 +28,7 @@
 //!
 //! After a command that has run out of time, the first walk is *reduced*: it leaves out the tests that add nothing. It
 //! has the same order, but makes way for the next walk when only its last pass is left, or when one of its tests fails.
-//! Its findings stay until the search with all tests has only its last pass left.
+//! Its findings stay until the search with all tests has only its last pass left, and has made their attempts.
 
 #[cfg(test)]
 mod fake;

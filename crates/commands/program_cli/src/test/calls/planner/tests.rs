@@ -14,8 +14,8 @@ use crate::test::calls::work::Certainty;
 const ALONE: (u64, u64) = (0, 1);
 
 /// In the first seed, a confirmation ends after the recording, and after the finding that it has relied on is
-/// dismissed. In the second, only the last pass judges a route.
-const RARE: [u64; 2] = [39_717, 2_199];
+/// dismissed. In the second, only the last pass judges a route. In the third, it repeats the warning of a reduced walk.
+const RARE: [u64; 3] = [39_717, 2_199, 14_409];
 
 /// `SEEDSTORM_TEST_SCALE=100` checks 100,000.
 fn suites() -> impl Iterator<Item = (u64, FakeSuite, usize)> {
@@ -51,6 +51,15 @@ fn has(findings: &[CallFinding], finding: &CallFinding) -> bool {
 /// Whether all attempts with this finding show it only with a part of the suite.
 fn is_explained(suite: &FakeSuite, finding: &CallFinding) -> bool {
     suite.attempts.iter().any(|it| it.truth == Truth::Explained && it.finding(0).identity() == finding.identity())
+}
+
+/// Whether a complete search has a finding from this attempt.
+fn is_found(attempt: &FakeAttempt) -> bool {
+    match attempt.truth {
+        Truth::Nothing | Truth::Flaky | Truth::Aborted | Truth::Explained => false,
+        Truth::NeedsLastPass => attempt.is_in_whole && !attempt.kind.is_pair(),
+        _ => true,
+    }
 }
 
 #[test]
@@ -113,7 +122,7 @@ fn each_finding_is_announced_and_then_confirmed_dismissed_or_left_unconfirmed() 
             assert!(is_kept || is_dismissed, "seed {seed}: {found:?}");
         }
         for (id, observation, closed) in command.planner.ledger.fates() {
-            let is_real = !matches!(suite.attempts[id as usize].truth, Truth::Flaky | Truth::Explained);
+            let is_real = is_found(&suite.attempts[id as usize]) || suite.attempts[id as usize].truth == Truth::Aborted;
             // A suspicion of a reduced walk gives way to an equal one of the complete search.
             let is_renewed = observation.certainty == Certainty::Suspected && results.has_equal(&observation.finding);
             let is_lost = matches!(closed, Some(Closed::Dismissed(_))) && !(suite.has_history && is_renewed);
@@ -137,12 +146,8 @@ fn a_complete_search_finds_all_with_any_history_and_any_number_of_workers_and_sh
         let merged = merged.unwrap();
         assert_eq!((&merged.findings, CallCounts::of(&merged).missing), (&alone.findings, 0), "seed {seed}");
 
-        let is_found = |it: &&FakeAttempt| match it.truth {
-            Truth::Nothing | Truth::Flaky | Truth::Aborted | Truth::Explained => false,
-            Truth::NeedsLastPass => it.is_in_whole && !it.kind.is_pair(),
-            _ => true,
-        };
-        let planted: Vec<CallFinding> = suite.attempts.iter().filter(is_found).map(|it| it.finding(0)).collect();
+        let planted: Vec<CallFinding> =
+            suite.attempts.iter().filter(|it| is_found(it)).map(|it| it.finding(0)).collect();
         assert_eq!(identities(&alone.findings), identities(&planted), "seed {seed}");
         let is_aborted = suite.attempts.iter().any(|it| it.truth == Truth::Aborted);
         assert!((alone.unconfirmed.is_empty() || is_aborted) && CallCounts::of(&alone).last_pass == 0, "seed {seed}");
