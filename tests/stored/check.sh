@@ -137,10 +137,9 @@ check_state_machines() {
   expect run-counted "$seedstorm" run models/counted-losses.json --seed 1 --json
 }
 
-# check_store DIRECTORY SEED: checks the files of `cluster` in a directory beside the current one.
+# check_store DIRECTORY: checks the files of `cluster` in a directory beside the current one.
 check_store() {
   cd "../$1" || exit 1
-  expect "program-$1" "$seedstorm" run cluster.yaml --seed "$2" --json
   expect "reproducer-program-$1" "$seedstorm" replay ./*.reproducer.json --json
   expect "program-$1-corpus" "$seedstorm" gate --corpus regressions --json
   expect "program-$1-merge" "$seedstorm" merge results.json --json
@@ -167,9 +166,13 @@ check_programs() {
   done
   tar -xf packed.tar
   expect reproducer-program-packed "$seedstorm" replay p/run.reproducer.json --json
-  check_store cluster 0
-  if require curl; then check_store members 1; fi
-  if require /usr/lib/postgresql; then check_store transactions 1; fi
+  check_store cluster
+  expect program-cluster "$seedstorm" run cluster.yaml --seed 0 --json
+  for store in members:curl transactions:/usr/lib/postgresql; do
+    require "${store#*:}" || continue
+    check_store "${store%:*}"
+    expect "program-${store%:*}" "$seedstorm" gate cluster.yaml --seeds 20 --fail-fast --recheck-every 0 --no-shrink --no-reports
+  done
   cd ../suites || exit 1
   if require redis-server && require /usr/lib/python3/dist-packages/redis; then
     expect reproducer-program-suite "$seedstorm" replay lost-note.reproducer.json --json

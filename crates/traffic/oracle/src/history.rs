@@ -92,6 +92,8 @@ pub enum Urgency {
 pub struct Trace {
     /// Whether the search is incomplete without it.
     pub is_required: bool,
+    /// Whether it belongs to this shard.
+    pub is_own: bool,
     /// Whether it lets two requests race.
     pub is_pair: bool,
     /// Whether it has been made.
@@ -276,7 +278,7 @@ impl History {
             route.has_work_left = *has_work;
             route.raced.extend((trace.is_pair && trace.is_tried).then_some(attempt));
             pairs_left.extend((trace.is_pair && !route.raced.contains(&attempt)).then_some(hash));
-            unfinished.extend((!trace.is_finished).then_some(hash));
+            unfinished.extend((trace.is_own && !trace.is_finished).then_some(hash));
             joint.planned_runs += u64::from(trace.is_required && is_whole);
             joint.runs += u64::from(trace.is_required && is_whole && is_tried);
         }
@@ -331,7 +333,7 @@ mod tests {
             let violation = (Some(rank) == failed).then_some(false);
             (
                 Key::of(&reference, &attempt),
-                Trace { is_pair: false, is_required, is_tried, is_finished: is_tried, violation },
+                Trace { is_own: true, is_pair: false, is_required, is_tried, is_finished: is_tried, violation },
             )
         };
         *history = history.clone().of_next_command();

@@ -138,6 +138,7 @@ impl Ledger {
         let (entry, violations) = (&self.entries[index], self.open_of(index).filter(|record| record.is_violation()));
         let trace = Trace {
             is_required: self.is_required(entry) && !entry.is_pair() && entry.planned.is_own,
+            is_own: entry.planned.is_own,
             is_pair: entry.is_pair(),
             is_tried: !entry.checks.is_empty(),
             is_finished: self.need(index) == Need::Nothing,

@@ -9,7 +9,7 @@ use super::fake::{Command, FakeAttempt, FakeSuite, Truth};
 use super::*;
 use crate::test::call_summary::{CallCounts, Incomplete, merge};
 use crate::test::calls::ledger::Closed;
-use crate::test::calls::work::Certainty;
+use crate::test::calls::work::{Certainty, Dismissal};
 
 const ALONE: (u64, u64) = (0, 1);
 
@@ -70,14 +70,16 @@ fn more_time_loses_no_attempt_and_no_violation() {
         while command.step(u64::MAX) {
             let now = results(&command);
             let (earlier, later) = (CallCounts::of(&before), CallCounts::of(&now));
-            // The complete search takes the place of a reduced walk.
-            if suite.has_history && command.planner.has_only_last_pass() {
-                before = now;
-                continue;
-            }
-            assert!(later.attempts >= earlier.attempts && later.tried_routes >= earlier.tried_routes, "seed {seed}");
+            // The complete search takes the place of a reduced walk, whose last pass may have had other attempts.
+            let is_replaced = suite.has_history && command.planner.has_only_last_pass();
+            let has_grown = later.attempts >= earlier.attempts && later.tried_routes >= earlier.tried_routes;
+            assert!(has_grown || is_replaced, "seed {seed}");
             for finding in &before.findings {
-                assert!(has(&now.findings, finding) || is_explained(&suite, finding), "seed {seed}: {finding:?}");
+                let is_only_reduced = |it: &FakeAttempt| {
+                    it.truth == Truth::NeedsLastPass && !is_found(it) && it.finding(0).identity() == finding.identity()
+                };
+                let may_go = is_explained(&suite, finding) || is_replaced && suite.attempts.iter().any(is_only_reduced);
+                assert!(has(&now.findings, finding) || may_go, "seed {seed}: {finding:?}");
             }
             before = now;
         }
@@ -125,7 +127,10 @@ fn each_finding_is_announced_and_then_confirmed_dismissed_or_left_unconfirmed() 
             let is_real = is_found(&suite.attempts[id as usize]) || suite.attempts[id as usize].truth == Truth::Aborted;
             // A suspicion of a reduced walk gives way to an equal one of the complete search.
             let is_renewed = observation.certainty == Certainty::Suspected && results.has_equal(&observation.finding);
-            let is_lost = matches!(closed, Some(Closed::Dismissed(_))) && !(suite.has_history && is_renewed);
+            let is_lost = match closed {
+                Some(Closed::Dismissed(Dismissal::LaterTests)) => !(suite.has_history && is_renewed),
+                _ => matches!(closed, Some(Closed::Dismissed(_))),
+            };
             assert!(!is_real || !is_lost, "seed {seed}: {observation:?}");
         }
     }
@@ -226,4 +231,15 @@ fn a_failing_test_calls_for_a_seed_at_once() {
 #[test]
 fn a_first_attempt_that_an_earlier_command_has_made_gives_way_to_one_untried_attempt() {
     assert_eq!(order(&FakeSuite { has_history: true, ..example(1, Truth::Nothing) }, 4), "walk 1 walk 3");
+}
+
+#[test]
+fn a_complete_shard_does_not_take_over_what_earlier_commands_have_judged() {
+    let mut suite = example(1, Truth::Nothing);
+    let complete =
+        |suite: &FakeSuite, history| Command::new(suite, 1, (0, 2), history).run(u64::MAX).planner.ledger.summary();
+    let first = complete(&suite, History::default());
+    assert!(first.results.write_routes[0].is_at_least_partly_judged());
+    suite.attempts.iter_mut().for_each(|attempt| attempt.truth = Truth::Flaky);
+    assert!(!complete(&suite, first.history).results.write_routes[0].is_at_least_partly_judged());
 }
