@@ -70,7 +70,7 @@ impl Level {
         ("strong-snapshot-isolation", Self::StrongSnapshotIsolation),
     ];
 
-    /// The one of the first four levels that it is without its [`Precedence`].
+    /// The one of the first four levels that it is without its `Precedence`.
     #[must_use]
     pub const fn base(self) -> Self {
         self.parts().0
