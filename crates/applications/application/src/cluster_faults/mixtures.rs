@@ -160,6 +160,13 @@ impl Mixtures {
     pub fn has_cold_starts(&self, seed: Seed) -> bool {
         self.of_seed(seed).kinds().get("power").is_some()
     }
+
+    /// Whether the mixture of this seed restarts nodes in another way, which can also hit a majority.
+    #[must_use]
+    pub fn has_other_restarts(&self, seed: Seed) -> bool {
+        let mixture = self.of_seed(seed);
+        mixture == Mixture::Handover || ["crash", "kill"].iter().any(|kind| mixture.kinds().get(kind).is_some())
+    }
 }
 
 #[cfg(test)]
@@ -183,6 +190,8 @@ mod tests {
             [Mixture::Random(0), Mixture::Follow, Mixture::Random(1), Mixture::Handover, Mixture::Follow]
         );
         assert_eq!(Mixtures::of(Some(&known)).among_first(u64::MAX), 11);
+        let restarts = |seed: &u64| Mixtures::of(Some(&known)).has_other_restarts(Seed(*seed));
+        assert_eq!(Vec::from_iter((0..7).filter(restarts)), [3, 5]);
         known.replaced = Some("a".to_owned());
         assert_eq!(Mixtures::of(Some(&known)).among_first(u64::MAX), 14);
     }

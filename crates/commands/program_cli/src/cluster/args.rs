@@ -96,7 +96,8 @@ pub(crate) struct Args {
     /// Leave out restarts of all nodes together, for a store that needs an operator after that
     #[arg(long)]
     pub(super) no_cold_starts: bool,
-    /// Leave out kills and power failures, for a store that keeps its data only in memory
+    /// Leave out kills and power failures, for a store that keeps its data only in memory, or that needs an operator
+    /// after a majority has restarted
     #[arg(long)]
     pub(super) no_restarts: bool,
     /// Print the scenario after the trial run, for `gate` and `sweep`, and run no seed

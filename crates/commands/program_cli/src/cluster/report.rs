@@ -148,6 +148,15 @@ pub(crate) fn advice(finding: &Finding, scenario: &ScenarioResults) -> Option<&'
              (in a scenario, add `cold_start` to `exempt`)",
         );
     }
+    if finding.name() == "convergence"
+        && store.avoids_cold_starts
+        && store.mixtures().has_other_restarts(finding.first.seed)
+    {
+        return Some(
+            "this seed restarts nodes; if the store also needs an operator after restarts have cost it its majority, use \
+             `--no-restarts` (in a scenario, `exempt: [kill]`)",
+        );
+    }
     // Without a diagnosis, it is only known whether any fault has preceded the violation.
     let is_before_faults = kept.last_faults.is_empty().then_some(Needs::NoFault);
     match (finding.answer().map_or(is_before_faults, |answer| answer.needs)?, finding.name()) {

@@ -69,6 +69,9 @@ pub(crate) struct StoreTest {
     /// Whether some seeds kill all nodes together, in place of power failures.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) kills_all: bool,
+    /// Whether it restarts nodes, but never all together, because the store would then need an operator.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) avoids_cold_starts: bool,
     /// What it promises about failovers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) failover: Option<Failover>,
@@ -118,6 +121,7 @@ impl StoreTest {
             unasked,
             has_one_server: scenario.nodes.layout(GROUPS).is_ok_and(|layout| settings.server_nodes(&layout).len() == 1),
             kills_all: is_exempt("power") && !is_exempt("kill") && !is_exempt(COLD_START),
+            avoids_cold_starts: is_exempt(COLD_START) && !is_exempt("kill"),
             failover: settings.failover,
             rehearsal: None,
             scenario: None,

@@ -7,6 +7,7 @@ use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::Time;
 use seedstorm_model::explain::{Explanation, StateTable};
 pub use seedstorm_model::failure::LAST_ERROR;
+use seedstorm_model::orchestrator::Orchestrator;
 use seedstorm_model::process::{NodeStatus, Process};
 use seedstorm_model::property::{ClusterView, Evidence, Properties};
 use seedstorm_model::workload::Workload;
@@ -34,6 +35,8 @@ struct Standstill<'a> {
     request: Option<String>,
     /// The first property that has not converged, and why.
     waiting: Option<(&'static str, String)>,
+    /// Whether the orchestrator still waits for a condition of its own.
+    is_orchestrator_waiting: bool,
 }
 
 impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
@@ -72,6 +75,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             committed_fact: self.hooks.committed_fact,
             request: self.clients.obstacle(),
             waiting: self.properties.waiting(core, ClusterView::new(&self.nodes), &self.property_results),
+            is_orchestrator_waiting: self.orchestrator().and_then(Orchestrator::awaited).is_some(),
         }
     }
 }
@@ -160,6 +164,7 @@ impl Standstill<'_> {
             (Some((property, why)), Some(request)) => format!("{property} does not hold: {why}; {request}"),
             (Some((property, why)), None) => format!("{property} does not hold: {why}"),
             (None, Some(request)) => request,
+            (None, None) if self.is_orchestrator_waiting => "the nodes run, but have not recovered".to_owned(),
             (None, None) => "the system recovered and then failed again, although no fault interferes".to_owned(),
         }
     }
