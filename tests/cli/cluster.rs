@@ -101,13 +101,12 @@ fn stale_reads_do_not_hide_a_node_that_cannot_restart() {
 #[ignore = "slow; `.ci/run all` runs it"]
 fn a_store_that_needs_an_operator_after_a_restart_is_led_to_the_options_that_leave_restarts_out() {
     let Some(lab) = with_store("") else { return };
-    lab.write("start.sh", "[ -e ran ] && flag=read-only\ntouch ran\nsync\nexec ./store $1 7000 $flag\n");
+    // After a restart, a node follows a leader that does not exist.
+    lab.write("start.sh", "[ -e ran ] && leader=7999\ntouch ran\nsync\nexec ./store $1 ${leader:-7000}\n");
     lab.write("Procfile", &[0, 1, 2].map(|node| format!("node{node}: sh start.sh 700{node}\n")).concat());
     let with = |option| cluster(&lab, &format!("{option} --seeds 3 --no-shrink --no-reports --force"), &HTTP);
     assert_says(&with("--no-power-failures"), 3, &["convergence", "use `--no-cold-starts`"]);
     assert_says(&with("--no-cold-starts"), 3, &["convergence", "cost it its majority, use `--no-restarts`"]);
-    let seed = run(&lab, "replay failures/Procfile-program-convergence-2.reproducer.json", &[]);
-    assert_says(&seed, 3, &["the nodes run, but have not recovered"]);
     assert_says(&with("--no-restarts"), 0, &["HOLDS"]);
 }
 

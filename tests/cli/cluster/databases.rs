@@ -103,6 +103,15 @@ fn a_lost_commit_is_called_that_at_every_level() {
 
 #[test]
 #[ignore = "slow; `.ci/run all` runs it"]
+fn a_database_that_stays_read_only_after_a_restart_has_not_recovered() {
+    let Some(lab) = with_postgres("db: sh start.sh") else { return };
+    lab.write("start.sh", "[ -d data ] && set -- -c default_transaction_read_only=on\nexec ./postgres.sh 5432 \"$@\"");
+    let said = cluster(&lab, "--ports 5432 --sql postgres --seeds 1 --from 2 --no-reports --recheck-every 0", &[]);
+    assert_says(&said, 3, &["VIOLATED: convergence", "the nodes run, but have not recovered"]);
+}
+
+#[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_standby_that_refuses_the_level_gets_a_note() {
     let Some(lab) = with_postgres(include_str!("../../../examples/databases/Procfile.standby")) else { return };
     let said = cluster(&lab, "--ports 5432,5433 --sql postgres --failover none --seeds 3", &[]);
