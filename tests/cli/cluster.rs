@@ -106,7 +106,7 @@ fn a_store_that_needs_an_operator_after_a_restart_is_led_to_the_options_that_lea
     lab.write("Procfile", &[0, 1, 2].map(|node| format!("node{node}: sh start.sh 700{node}\n")).concat());
     let with = |option| cluster(&lab, &format!("{option} --seeds 3 --no-shrink --no-reports --force"), &HTTP);
     assert_says(&with("--no-power-failures"), 3, &["convergence", "use `--no-cold-starts`"]);
-    assert_says(&with("--no-cold-starts"), 3, &["convergence", "cost it its majority, use `--no-restarts`"]);
+    assert_says(&with("--no-cold-starts"), 3, &["convergence", "a majority of the nodes", "use `--no-restarts`"]);
     assert_says(&with("--no-restarts"), 0, &["HOLDS"]);
 }
 

@@ -107,7 +107,7 @@ fn a_database_that_stays_read_only_after_a_restart_has_not_recovered() {
     let Some(lab) = with_postgres("db: sh start.sh") else { return };
     lab.write("start.sh", "[ -d data ] && set -- -c default_transaction_read_only=on\nexec ./postgres.sh 5432 \"$@\"");
     let said = cluster(&lab, "--ports 5432 --sql postgres --seeds 1 --from 2 --no-reports --recheck-every 0", &[]);
-    assert_says(&said, 3, &["VIOLATED: convergence", "the nodes run, but have not recovered"]);
+    assert_says(&said, 3, &["VIOLATED: convergence", "first wrong step the system has not recovered"]);
 }
 
 #[test]

@@ -284,6 +284,13 @@ mod tests {
     }
 
     #[test]
+    fn the_mixtures_know_which_seeds_restart_nodes_without_cold_starts() {
+        let restarts = kinds(3, &[COLD_START]).into_iter().map(|it| it.contains("crash") || it.contains("kill"));
+        let known = (0..RANDOM).map(|seed| Mixtures::of(None).has_other_restarts(Seed(seed)));
+        assert_eq!(Vec::from_iter(known), Vec::from_iter(restarts));
+    }
+
+    #[test]
     fn every_seed_has_faults_although_some_kinds_are_left_out() {
         for (exempt, absent) in
             [(&["crash", "power"][..], &["crash", "power"][..]), (&["kill"], &["crash", "kill", "power"])]

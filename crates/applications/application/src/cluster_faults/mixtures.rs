@@ -161,11 +161,14 @@ impl Mixtures {
         self.of_seed(seed).kinds().get("power").is_some()
     }
 
-    /// Whether the mixture of this seed restarts nodes in another way, which can also hit a majority.
+    /// Whether the mixture of this seed restarts nodes even if restarts of all nodes together are left out.
     #[must_use]
     pub fn has_other_restarts(&self, seed: Seed) -> bool {
-        let mixture = self.of_seed(seed);
-        mixture == Mixture::Handover || ["crash", "kill"].iter().any(|kind| mixture.kinds().get(kind).is_some())
+        match self.of_seed(seed) {
+            // The second has only power failures, so the next mixture, which kills nodes, takes its turn.
+            Mixture::Handover | Mixture::Random(4) => true,
+            mixture => ["crash", "kill"].iter().any(|kind| mixture.kinds().get(kind).is_some()),
+        }
     }
 }
 

@@ -97,7 +97,7 @@ pub(crate) struct Args {
     #[arg(long)]
     pub(super) no_cold_starts: bool,
     /// Leave out kills and power failures, for a store that keeps its data only in memory, or that needs an operator
-    /// after a majority has restarted
+    /// after a majority of its nodes has restarted
     #[arg(long)]
     pub(super) no_restarts: bool,
     /// Print the scenario after the trial run, for `gate` and `sweep`, and run no seed

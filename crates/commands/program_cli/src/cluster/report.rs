@@ -148,18 +148,16 @@ pub(crate) fn advice(finding: &Finding, scenario: &ScenarioResults) -> Option<&'
              (in a scenario, add `cold_start` to `exempt`)",
         );
     }
-    if finding.name() == "convergence"
-        && store.avoids_cold_starts
-        && store.mixtures().has_other_restarts(finding.first.seed)
-    {
-        return Some(
-            "this seed restarts nodes; if the store also needs an operator after restarts have cost it its majority, use \
-             `--no-restarts` (in a scenario, `exempt: [kill]`)",
-        );
-    }
     // Without a diagnosis, it is only known whether any fault has preceded the violation.
     let is_before_faults = kept.last_faults.is_empty().then_some(Needs::NoFault);
-    match (finding.answer().map_or(is_before_faults, |answer| answer.needs)?, finding.name()) {
+    let Some(needs) = finding.answer().map_or(is_before_faults, |answer| answer.needs) else {
+        let has_restarts = store.has_mixtures && store.mixtures().has_other_restarts(finding.first.seed);
+        return (finding.name() == "convergence" && store.avoids_cold_starts && has_restarts).then_some(
+            "this seed can restart a majority of the nodes; if the store needs an operator after that, use \
+             `--no-restarts` (in a scenario, `exempt: [kill]`)",
+        );
+    };
+    match (needs, finding.name()) {
         (Needs::NoFault, "linearizable") if store.has_cas => Some(
             "results are wrong without any fault, which hides other findings; if the store allows stale reads, use \
              `--promise durable` without `--cas`",
@@ -169,7 +167,7 @@ pub(crate) fn advice(finding: &Finding, scenario: &ScenarioResults) -> Option<&'
              `--promise durable` (in a scenario, `promise: durable` under `workload`)",
         ),
         (Needs::NoFault, _) => None,
-        (Needs::PowerFailures, "convergence") => Some(
+        (Needs::PowerFailures, "convergence") if !store.avoids_cold_starts => Some(
             "this needs a power failure; if the store does not promise to survive one, use `--no-power-failures`, and \
              if it needs an operator after a restart of all nodes, `--no-cold-starts`",
         ),

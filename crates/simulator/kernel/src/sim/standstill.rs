@@ -164,7 +164,7 @@ impl Standstill<'_> {
             (Some((property, why)), Some(request)) => format!("{property} does not hold: {why}; {request}"),
             (Some((property, why)), None) => format!("{property} does not hold: {why}"),
             (None, Some(request)) => request,
-            (None, None) if self.is_orchestrator_waiting => "the nodes run, but have not recovered".to_owned(),
+            (None, None) if self.is_orchestrator_waiting => "the system has not recovered".to_owned(),
             (None, None) => "the system recovered and then failed again, although no fault interferes".to_owned(),
         }
     }
