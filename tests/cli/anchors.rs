@@ -37,6 +37,7 @@ pub(crate) fn lines(said: &ProgramOutput) -> Vec<&str> {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_kill_comes_exactly_before_or_after_the_nth_call() {
     for (anchor, nth, before, after) in [
         ("call rename /var/lib/data", 1, 1, "start: data new"),

@@ -91,6 +91,7 @@ fn a_missing_fsync_loses_a_write_unless_power_failures_are_left_out() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn stale_reads_do_not_hide_a_node_that_cannot_restart() {
     let Some(lab) = with_store("stale lock-file") else { return };
     let said = cluster(&lab, "--seeds 4 --no-shrink --no-reports", &HTTP);
@@ -137,6 +138,7 @@ fn compare_and_set_is_checked() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_store_that_refuses_large_values_gets_a_note() {
     let Some(lab) = with_store("small") else { return };
     assert_says(&cluster(&lab, ONE_SEED, &HTTP), 0, &["put of 1 kB", "the value is too large"]);

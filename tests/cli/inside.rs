@@ -143,6 +143,7 @@ fn wrong_patterns_and_questions_are_refused_with_their_place() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_power_failure_takes_what_was_written_through_memory_and_not_synced() {
     if !require("/usr/bin/python3") {
         return;

@@ -23,6 +23,7 @@ fn faults_of(lab: &Sandbox, command: &str) -> BTreeSet<String> {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_bug_hunt_names_a_run_with_only_the_named_fault() {
     let lab = Sandbox::new();
     let named = [

@@ -42,6 +42,7 @@ fn whole_help(run: impl Fn(&str) -> String) -> (Vec<String>, String) {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn the_help_shows_only_what_the_program_can_do() {
     let lab = Sandbox::new();
     let (own_names, own) = whole_help(|args| ends_with(0, &lab, args).out);

@@ -71,6 +71,7 @@ fn anchors_keep_the_kinds_the_targets_and_the_order_of_faults() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn crashes_names_the_points_that_fail() {
     let crashes = |bug: &str| {
         let lab = store(bug, &json!({}));

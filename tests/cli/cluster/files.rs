@@ -78,6 +78,7 @@ fn the_printed_scenario_is_gated_and_its_finding_is_replayed_and_kept_in_a_corpu
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn the_printed_scenario_is_swept() {
     let Some(lab) = with_store("") else { return };
     print_scenario(&lab);
@@ -88,6 +89,7 @@ fn the_printed_scenario_is_swept() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn results_can_be_merged_without_a_printed_scenario() {
     let Some(lab) = with_store("stale") else { return };
     assert_says(&cluster(&lab, &format!("{ONE_SEED} --results results.json"), &HTTP), 1, &[]);

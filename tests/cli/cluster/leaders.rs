@@ -101,6 +101,7 @@ fn a_node_can_join_by_a_flag_and_one_that_would_found_a_new_store_stays() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn commands_that_do_not_work_are_errors() {
     let Some(lab) = with_raft("") else { return };
     assert_says(&cluster(&lab, "", &MEMBERS[..2]), 2, &["--add"]);
@@ -134,6 +135,7 @@ fn a_removal_with_an_unknown_outcome_wipes_nothing_and_accuses_nobody() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_node_that_is_not_added_again_gets_a_warning() {
     let Some(lab) = with_lines(joining_lines()) else { return };
     let (said, _) = replace_node1(&lab, [MEMBERS[1], "test {port} = 7001 || echo --join {leader}"]);

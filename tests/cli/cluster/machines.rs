@@ -69,6 +69,7 @@ fn files_keep_their_modes_and_existing_data_gets_a_note() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_line_may_fork_into_the_background_and_ends_with_its_last_process() {
     let Some(lab) = with_lines("$STORE & sleep 0.1") else { return };
     assert_says(&cluster(&lab, ONE_SEED, &HTTP), 0, &["HOLDS"]);

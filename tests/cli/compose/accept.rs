@@ -37,6 +37,7 @@ while True:
 "#;
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn shards_give_the_findings_of_one_run_which_can_then_be_accepted() {
     if !require(PYTHON) {
         return;
@@ -110,6 +111,7 @@ fn a_malformed_entry_is_refused_with_its_line() {
 const ONCE: &str = "test --no-compose --seeds 1 --faults none --recheck-every 0 --no-shrink --no-reports";
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn an_accepted_failure_that_stops_the_suite_makes_it_vacuous() {
     if !require("/usr/bin/pytest-3") {
         return;

@@ -127,6 +127,7 @@ assert b'stored' in peer.recv(999) and web.call('api', 'PUT /pings/7') == 200";
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_long_suite_gets_its_postponed_checks_of_recovery() {
     if require(PYTHON) {
         let lab = with_store("long.py", ", x-seedstorm: {exempt: kill}");
@@ -141,6 +142,7 @@ for request in ['PUT /locks/1'] + ['GET /alerts'] * 25:
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_leak_an_exit_and_a_wrong_status_are_found() {
     if require(PYTHON) {
         let lab = with_store("test.py uploads sessions reports", "");

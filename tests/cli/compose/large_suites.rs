@@ -19,6 +19,7 @@ for name in 'az':
 ";
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn seeds_go_to_the_test_that_has_a_thread_and_end_with_it() {
     if !require(PYTHON) {
         return;
@@ -87,6 +88,7 @@ fn with_late_bug(needs_other_test: bool) -> Sandbox {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_violation_is_confirmed_with_its_test_alone_and_the_next_command_leaves_tests_out() {
     if require(PYTHON) {
         let (lab, command) = (with_late_bug(false), format!("{FAIL_FAST} --results results.json"));
@@ -103,6 +105,7 @@ fn a_violation_is_confirmed_with_its_test_alone_and_the_next_command_leaves_test
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_test_that_needs_another_gets_its_whole_file_and_is_not_called_broken() {
     if require(PYTHON) {
         let (lab, command) = (with_late_bug(true), format!("{FAIL_FAST} --results results.json"));

@@ -48,6 +48,7 @@ volumes: {v: {}}";
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_pause_changes_neither_later_latencies_nor_random_bytes() {
     if !require("/usr/bin/python3") {
         return;

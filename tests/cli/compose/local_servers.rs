@@ -16,6 +16,7 @@ fn notes(mode: &str) -> Option<Sandbox> {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn only_the_calls_of_requests_are_broken_if_each_test_starts_a_server_in_its_process() {
     let Some(lab) = notes("thread") else { return };
     let report = check_pair(&lab, &["false_success PUT /notes/#"]);

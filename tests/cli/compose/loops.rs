@@ -152,6 +152,7 @@ fn a_yield_lets_the_waiting_thread_run() {
 
 /// Without the time limit, the first seed that draws an odd number would compute for an hour.
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_time_limit_cancels_a_run_that_does_not_end() {
     if !require("/usr/bin/python3") {
         return;

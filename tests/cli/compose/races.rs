@@ -13,6 +13,7 @@ fn with_store(resource: &str) -> Sandbox {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn without_rows_a_lost_update_shows_in_the_answers_and_can_be_kept_or_accepted() {
     if !require(PYTHON) {
         return;

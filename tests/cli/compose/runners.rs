@@ -31,6 +31,7 @@ fn mocha_reports_failed_hooks_and_excuses_retries() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn jasmine_rspec_and_minitest_report_each_test() {
     let jasmine = "describe('sums', () => {\n  it('adds', () => {});\n  it('errs', () => expect(2).toBe(3));\n});";
     let rspec = "describe 'sums' do\n  it('adds') {}\n  it('errs') { raise 'no sum' }\nend";

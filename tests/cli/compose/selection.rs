@@ -36,6 +36,7 @@ fn read(lab: &Sandbox, file: &str) -> Value {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_gate_keeps_the_tests_that_prepare_and_pollute_the_failed_one() {
     if !require(PYTHON) {
         return;

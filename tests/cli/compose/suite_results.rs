@@ -90,6 +90,7 @@ fn a_test_passes_despite_its_output_and_a_skipped_subtest() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn pytest_does_not_report_the_runners_that_its_tests_start() {
     if !require("/usr/bin/pytest-3") {
         return;

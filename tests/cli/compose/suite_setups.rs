@@ -287,6 +287,7 @@ fn a_replay_finds_its_directory_and_keeps_the_programs_that_exist() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn go_tests_are_compiled_outside_and_again_for_a_replay() {
     if !require("go") {
         return;
@@ -316,6 +317,7 @@ fn go_tests_are_compiled_outside_and_again_for_a_replay() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn cargo_tests_all_run_with_their_variables() {
     let test = r#"#[test] fn runs_program() {
         assert_eq!(std::env::var("CARGO_PKG_VERSION_MINOR").unwrap(), "2");

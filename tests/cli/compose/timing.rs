@@ -38,6 +38,7 @@ fn findings(results: &Value) -> &[Value] {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn each_test_gets_its_least_delay_and_its_own_reproducer() {
     if !require(PYTHON) {
         return;

@@ -12,6 +12,7 @@ fn advised(output: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_pass_names_the_invariants_that_a_setting_turns_off_and_the_option_that_checks_them() {
     let cases = [
         ("primary_backup/default", "params.replication=asynchronous", "no_lost_writes"),

@@ -3,6 +3,7 @@
 use super::{assert_violates, maelstrom, with_node, write_script};
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_wrong_line_is_told_with_its_node_and_the_rule() {
     for (handle, words) in [
         ("print('got a request', flush=True)", ["line got a request", "logs go to standard error"]),
@@ -49,6 +50,7 @@ fn a_reply_of_the_wrong_form_has_an_unknown_outcome_and_is_named() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn only_a_log_that_never_ends_is_too_long() {
     let Some(lab) = with_node("sys.stderr.write('x' * (4 << 20)); reply(echo=b['echo'])") else { return };
     assert_eq!(maelstrom(&lab, "-w echo --node-count 1").code, 0);

@@ -19,6 +19,7 @@ fn old_field_names_are_accepted() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn invalid_input_is_rejected_with_a_hint() {
     let lab = sandbox_with_scenario();
     lab.write(

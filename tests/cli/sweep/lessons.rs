@@ -93,6 +93,7 @@ fn a_chart_states_its_conditions() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn built_in_sweeps_about_the_same_setting_are_named() {
     for (args, expected) in [
         ("primary_backup --vary params.replication=synchronous,asynchronous", "sweep sweeps/replication"),
@@ -188,6 +189,7 @@ fn without_failures_the_median_latency_shows_the_round_trips() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_collapse_under_long_delays_is_explained() {
     let (_, text, _) = swept("heartbeat --vary delay=0ms,500ms --seeds 1");
     assert!(text.contains("add --set timeout=2s --force") && text.contains("(300ms by default)"), "{text}");

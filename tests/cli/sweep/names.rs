@@ -5,6 +5,7 @@ use super::sweep;
 use crate::lab::Sandbox;
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn each_compared_protocol_starts_from_its_own_calm_scenario() {
     let (alone, ..) = swept("2pc --vary loss=0%,10% --set nodes=5 --seeds 2");
     for protocols in ["raft paxos 2pc", "raft --vary protocol=raft,paxos,2pc", "--vary protocol=raft,paxos,2pc"] {

@@ -65,6 +65,7 @@ fn count_recorded_runs(lab: &Sandbox) -> u64 {
 
 /// Kills the program many times. Each time, it resumes where it was killed.
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_sweep_that_is_killed_loses_nothing() {
     let lab = sandbox_with_scenario();
     assert_eq!(sweep(&lab, &format!("{LONG} --out whole")).code, 0);

@@ -44,6 +44,7 @@ fn buildah_builds_the_dockerfile_that_docker_would() {
 }
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn a_change_reaches_the_images_that_are_based_on_it() {
     let compose = r#"
 name: shop
