@@ -69,7 +69,7 @@ fn a_correct_store_holds_and_the_pass_says_what_was_not_tried() {
         &said,
         0,
         &[
-            "not tried snapshots, 2 of the 6 mixtures of faults, membership changes",
+            "not tried snapshots, pauses, 3 of the 7 mixtures of faults, membership changes",
             "whether the copies of the nodes agree (--local-get)",
             "compare-and-set (--cas)",
             "a small limit for its log",
@@ -95,7 +95,7 @@ fn a_missing_fsync_loses_a_write_unless_power_failures_are_left_out() {
     assert_says(&said, 1, &["VIOLATED: durable", "the acknowledged write of k", "is on no node"]);
     assert_says(&said, 1, &["power failure of node0", "`--no-power-failures`"]);
     let said = cluster(&lab, "--seeds 4 --promise durable --no-power-failures", &HTTP);
-    assert_says(&said, 0, &["HOLDS", "not tried snapshots, whether reads are stale, power failures"]);
+    assert_says(&said, 0, &["HOLDS", "not tried snapshots, whether reads are stale, pauses, power failures"]);
 }
 
 #[test]

@@ -139,7 +139,7 @@ fn a_refused_login_names_its_cause() {
 fn a_lost_commit_is_called_that_at_every_level() {
     let Some(lab) = with_postgres("db: ./postgres.sh 5432 -c synchronous_commit=off") else { return };
     let said = cluster(&lab, "--ports 5432 --sql postgres --isolation read-committed --seeds 5 --no-reports", &[]);
-    assert_says(&said, 1, &["VIOLATED: durable", "a committed transaction is lost", "power failure of db"]);
+    assert_says(&said, 1, &["VIOLATED: durable", "a committed transaction is lost", "SIGKILL to db"]);
     assert!(!said.out.contains("VIOLATED: isolation"), "{}", said.out);
 }
 

@@ -109,7 +109,7 @@ fn the_pages_have_the_faults_that_the_terminal_leaves_out() {
 #[ignore = "slow; `.ci/run all` runs it"]
 fn the_wait_for_a_lost_write_is_no_outage() {
     let Some(lab) = with_store("no-sync") else { return };
-    let options = "--seeds 1 --from 4 --no-shrink --promise durable --report gate.html --results r.json";
+    let options = "--seeds 1 --from 5 --no-shrink --promise durable --report gate.html --results r.json";
     assert_says(&cluster(&lab, options, &HTTP), 1, &["VIOLATED: durable", "power failure of node0", ", with \"v"]);
     let results = &lab.json("r.json")["scenarios"][0];
     assert_eq!(results["by_operation"]["get"]["fail"], 0, "{}", results["by_operation"]);

@@ -1,4 +1,4 @@
-//! Runs that go on after a crash, disk errors, the copies of the nodes, and the commands of an operator.
+//! Runs that go on after a crash, disk errors, catch-ups, the copies of the nodes, and the commands of an operator.
 
 use super::{HTTP, ONE_SEED, SHORT, assert_says, cluster, run, with_store};
 use crate::lab::{ProgramOutput, Sandbox};
@@ -6,6 +6,7 @@ use crate::require::require;
 
 /// A storm in which the disk of the primary is full.
 const WITH_DISK_ERROR: &str = "--from 12";
+const CATCH_UP: &str = "--from 3";
 
 #[test]
 fn a_crash_and_a_wrong_result_of_one_seed_are_two_findings_that_replay_and_shrink() {
@@ -51,4 +52,11 @@ fn a_local_read_that_returns_nothing_and_an_operators_request_are_refused() {
     assert_says(&said, 2, &["--local-get", "too few nodes have returned a value", "GET /other"]);
     let said = cluster(&lab, ONE_SEED, &[&HTTP[..], &["--operator", "POST /snapshot"]].concat());
     assert_says(&said, 2, &["--operator", "curl -f"]);
+}
+
+#[test]
+fn a_replica_is_killed_again_inside_its_catch_up() {
+    let Some(said) = redis("--replicaof 127.0.0.1 7000", CATCH_UP, &["--local-get", "GET {key}"]) else { return };
+    assert_says(&said, 0, &["kill 4 4 4"]);
+    assert!(!said.out.contains("did not begin"), "{}", said.out);
 }

@@ -5,7 +5,7 @@ use crate::lab::{ProgramOutput, Sandbox};
 use crate::programs::compile;
 
 /// A seed that restarts all nodes.
-const WITH_RESTARTS: &str = "--from 4 --set workload.value_bytes=8";
+const WITH_RESTARTS: &str = "--from 5 --set workload.value_bytes=8";
 
 pub(super) fn with_replicas(flags: &str) -> Option<Sandbox> {
     let lab = Sandbox::new();
@@ -48,7 +48,7 @@ fn a_pass_counts_its_failovers() {
     assert_says(
         &one_seed(&lab, ""),
         0,
-        &["the node that acknowledges writes", " failovers; 9 of the 10 mixtures of faults not tried"],
+        &["the node that acknowledges writes", " failovers; 10 of the 11 mixtures of faults not tried"],
     );
 }
 

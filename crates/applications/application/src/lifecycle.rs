@@ -332,7 +332,11 @@ impl Lifecycle {
         self.agenda.now = now;
         // A machine can still go down and boot after the last stage, for example at the end of a grace period.
         match *event {
-            WorldEvent::Boot { node, .. } => self.services.on_boot(node),
+            WorldEvent::Boot { node, .. } => {
+                // Orders that came while it was down were never delivered, and later ones would wait behind them.
+                self.agenda.take_orders(node);
+                self.services.on_boot(node);
+            }
             WorldEvent::Crash { node, .. } | WorldEvent::Refused { node } | WorldEvent::Retire { node } => {
                 self.agenda.take_orders(node);
                 self.services.on_down(node, now, !matches!(event, WorldEvent::Crash { .. }));

@@ -255,3 +255,16 @@ fn an_endless_loop_is_a_finding_after_the_start_up_or_a_fault_and_otherwise_a_mi
         }
     }
 }
+
+#[test]
+fn an_order_for_a_machine_that_is_down_does_not_keep_its_program_from_starting() {
+    let mut run = Run::new(Purpose::Check, json!({ "db": {} }));
+    assert_eq!(run.until(100), ["0 start db"]);
+    let node = run.node("db");
+    run.lifecycle.services.on_down(node, run.now, false);
+    run.lifecycle.agenda.order(node, Order::Kill(1));
+    // The simulator does not instruct a machine that is down.
+    run.lifecycle.agenda.actions.clear();
+    run.lifecycle.on_world_event(run.now, &WorldEvent::Boot { node, life: 2 });
+    assert_eq!(run.until(200), ["100 start db"]);
+}

@@ -5,9 +5,11 @@
 //! mixtures of a few kinds. The first of them begins with the worst cut of the rehearsal. A cut that has failed there
 //! is a seed itself, and comes before them.
 //! The deep bugs of consensus need several hits on a leader in a row, so some mixtures aim at it. Most real bugs lie
-//! in snapshots and catch-ups, which need a store that goes on working, so the calmer storms get half of the seeds.
+//! in snapshots and catch-ups, which need a store that goes on working, so the calmer storms and the
+//! faults inside a catch-up get half of the seeds.
 
 mod aimed;
+mod catch_up;
 mod machines;
 mod mixtures;
 mod operator;
@@ -29,6 +31,7 @@ use crate::presets::{aim, is_exposed};
 use crate::settings::{Failover, FaultLevel};
 use crate::spec::{Application, COLD_START, Role, Service};
 use crate::stored;
+pub use catch_up::KILLS_IN_CATCH_UP;
 pub use mixtures::Mixtures;
 use mixtures::{Mixture, RANDOM, Rehearsed};
 use rehearsed::Trouble;
@@ -119,7 +122,8 @@ fn make_dense(scenario: &mut Scenario) {
 fn mixture_of(mixtures: &Mixtures, scenario: &Scenario, seed: Seed) -> Result<Mixture, ScenarioError> {
     let (mixture, application) = (mixtures.of_seed(seed), Application::of(scenario)?);
     let servers = application.shared_settings().server_nodes(&application.layout);
-    let may_aim = servers.into_iter().all(|node| is_exposed(application.service(node), "partition"));
+    let needed: &[&str] = if mixture == Mixture::CatchUp { &["partition", "kill"] } else { &["partition"] };
+    let may_aim = servers.into_iter().all(|node| needed.iter().all(|kind| is_exposed(application.service(node), kind)));
     let is_aimed = !RANDOM.contains(&mixture) && !matches!(mixture, Mixture::Rehearsed(_) | Mixture::Dense);
     Ok(if is_aimed && !may_aim { RANDOM[seed.0 as usize % RANDOM.len()] } else { mixture })
 }
@@ -175,6 +179,9 @@ fn allowed_kinds(application: &Application, servers: usize, mixture: Mixture, se
         shapes.push("halves".into());
     }
     aim(&mut kinds, application);
+    if !kinds.contains_key("power") {
+        kinds.remove("disk_stall");
+    }
     kinds
 }
 
@@ -216,6 +223,9 @@ fn add_mixture(
     kinds.extend(stated);
     scenario.faults = parse_settings(&Value::Object(kinds), "faults")?;
     aimed::add(scenario, &application, mixture, seed)?;
+    if mixture == Mixture::CatchUp {
+        catch_up::add(scenario, &application, seed)?;
+    }
     match mixture {
         Mixture::Isolate => add_rehearsed_cut(scenario, &application)?,
         _ => operator::add(scenario, &application, seed)?,
@@ -254,7 +264,7 @@ pub fn check(scenario: &Scenario, application: &Application) -> Result<(), Scena
 
 /// Corrects the random partitions of a store, unless its scenario has a timeline of the user.
 pub fn correct_partitions(plan: &mut FaultPlan, scenario: &Scenario, application: &Application) {
-    let ids = [REHEARSED_CUT, COLD_STARTS, operator::OPERATOR, storm::DISK_ERROR];
+    let ids = [REHEARSED_CUT, COLD_STARTS, catch_up::CATCH_UP, operator::OPERATOR, storm::DISK_ERROR];
     let is_own = |entry: &FaultEntry| ids.iter().chain(&aimed::IDS).any(|id| entry.id.starts_with(id));
     if !scenario.faults.timeline.iter().all(is_own) {
         return;
@@ -307,7 +317,7 @@ mod tests {
     #[test]
     fn the_mixtures_have_all_kinds_and_some_restart_no_node() {
         let all = kinds(3, &[]);
-        assert_eq!(all.iter().flatten().collect::<BTreeSet<_>>().len(), 5);
+        assert_eq!(all.iter().flatten().collect::<BTreeSet<_>>().len(), 6);
         assert!(all.contains(&BTreeSet::from(["partition", "pause"])));
     }
 

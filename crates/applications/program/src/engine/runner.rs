@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 use std::cell::{Cell, OnceCell};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use seedstorm_application::fault_times::FaultTimes;
 use seedstorm_application::lifecycle::TrialReport;
@@ -186,7 +186,7 @@ impl ProgramRunner {
             of_first.get_or_init(|| Byproducts::of(context));
             result
         };
-        let stated = anchors::stated(scenario, &plan);
+        let stated = expected_anchors(scenario, &plan);
         let mut result = run_checked((scenario, self.groups()), plan, options, &run_once).map_err(|mut error| {
             if let Some(note) = missing_features.take() {
                 error.message = format!("{note}; then {}", error.message);
@@ -197,6 +197,13 @@ impl ProgramRunner {
         result.outcome.report.notes.extend(anchors::unreached(stated, &result.outcome));
         Ok((result, of_first.into_inner().unwrap_or_default()))
     }
+}
+
+/// The [stated](anchors::stated) anchors that a run is meant to reach.
+fn expected_anchors(scenario: &Scenario, plan: &FaultPlan) -> BTreeMap<String, Vec<String>> {
+    let mut stated = anchors::stated(scenario, plan);
+    stated.retain(|_, ids| !ids.iter().any(|id| presets::cluster::KILLS_IN_CATCH_UP.contains(&id.as_str())));
+    stated
 }
 
 /// A scenario whose model is built once, for its check, its plan and its run.

@@ -8,9 +8,9 @@ use serde_json::{Value, json};
 
 use super::mixtures::Mixture;
 use super::pace::USUAL_FAILOVER;
-use crate::cluster::{FOLLOWERS, LEADER, LEADER_ELECTED, LEADER_SERVED, Rehearsal};
+use crate::cluster::{FOLLOWERS, LEADER, LEADER_ELECTED, LEADER_SERVED, NODE_REMOVED, Rehearsal};
 use crate::presets::is_exposed;
-use crate::spec::{Application, Role};
+use crate::spec::{Application, COLD_START, Role};
 
 /// The ids of the entries begin with one of these.
 pub(super) const IDS: [&str; 5] = [CUT_LEADER, CUT_FIRST, CUT_SUCCESSOR, RESTART_OTHERS, MEMBERSHIP];
@@ -121,6 +121,21 @@ impl Timeline<'_> {
         }
     }
 
+    /// A node that restarts before its next snapshot finds the removal in its log, and applies it again.
+    fn restart_after_removal(&mut self, round: u64, at: Span, servers: &[NodeId], removed: NodeId) {
+        let may_restart =
+            |node: &NodeId| ["kill", COLD_START].iter().all(|it| is_exposed(self.application.service(*node), it));
+        let others: Vec<NodeId> = servers.iter().copied().filter(|&node| node != removed).filter(may_restart).collect();
+        if others.is_empty() || self.random.below(2) == 0 {
+            return;
+        }
+        let who = others[self.random.below(others.len() as u64) as usize];
+        let after = json!({ "fact": NODE_REMOVED, "plus": self.between(Span::ZERO, Span::secs(1)) });
+        let (id, kind) = (format!("{RESTART_OTHERS}-{round}"), json!({ "kill": {} }));
+        self.entries
+            .push(json!({ "id": id, "at": at, "after": after, "lasts": Span::ms(1), "who": who, "kind": kind }));
+    }
+
     fn change_membership(&mut self, mixture: Mixture, servers: &[NodeId], rehearsal: &Rehearsal) {
         let is_founder = |node: &NodeId| rehearsal.founders.contains(&self.application.service(*node).name);
         let removable: Vec<NodeId> = servers.iter().copied().filter(|node| !is_founder(node)).collect();
@@ -142,6 +157,9 @@ impl Timeline<'_> {
                 let entry = json!({ "at": at, "lasts": self.cut + self.long_cut() });
                 self.isolate(&format!("{CUT_LEADER}-{round}"), entry);
                 at += self.between(Span::ms(1), Span::ms(100));
+            }
+            if mixture.is_storm() {
+                self.restart_after_removal(round, at, servers, drawn);
             }
             let id = format!("{MEMBERSHIP}-{round}");
             self.entries.push(json!({ "id": id, "at": at, "who": who, "kind": { "membership": {} } }));

@@ -44,6 +44,8 @@ pub(super) enum Mixture {
     Storm,
     /// The same, while nodes are replaced.
     MembershipStorm,
+    /// A follower falls far behind, and is killed again while it catches up. The leader may then change.
+    CatchUp,
     /// Each leader is isolated soon after it has acknowledged a write.
     Follow,
     /// The same, and all nodes restart now and then, with the logs that those leaders have left.
@@ -61,13 +63,14 @@ pub(super) enum Mixture {
 }
 
 /// The order of the mixtures, apart from [`Mixture::Follow`]. The most productive ones come first.
-const TURNS: [Mixture; 14] = [
+const TURNS: [Mixture; 15] = [
     Mixture::Isolate,
     Mixture::MembershipStorm,
     Mixture::RestartBehind,
     Mixture::Handover,
     Mixture::ShrinkIsolated,
     Mixture::Storm,
+    Mixture::CatchUp,
     Mixture::Pause,
     Mixture::Shrink,
     Mixture::FollowAndRestart,
@@ -81,6 +84,11 @@ const TURNS: [Mixture; 14] = [
 impl Mixture {
     pub(super) const fn is_storm(self) -> bool {
         matches!(self, Self::Storm | Self::MembershipStorm)
+    }
+
+    /// Whether it aims at snapshots and catch-ups, and so needs large values.
+    pub(super) const fn strains_recovery(self) -> bool {
+        self.is_storm() || matches!(self, Self::CatchUp)
     }
 
     /// Its random faults.
@@ -100,13 +108,16 @@ impl Mixture {
             Self::Pause => {
                 json!({ "pause": { "every": "1500ms", "lasts": ["1s", "8s"] }, "partition": partition("500ms", isolate) })
             }
-            Self::LosePower => json!({ "power": losing_power("2s") }),
+            // A write that is acknowledged before its sync can be lost only until then, so the syncs stall.
+            Self::LosePower => {
+                json!({ "power": losing_power("2s"), "disk_stall": { "every": "300ms", "lasts": ["50ms", "500ms"] } })
+            }
             Self::OneWay => json!({ "partition": partition("100ms", mixed), "delay": delay }),
             Self::Storm | Self::MembershipStorm => {
                 json!({ "kill": { "every": "3s", "down": ["0ms", "3s"] }, "partition": partition("3s", isolate) })
             }
             Self::Shrink => json!({ "kill": restart("8s"), "delay": delay }),
-            Self::Rehearsed(_) | Self::Handover | Self::Dense => json!({}),
+            Self::Rehearsed(_) | Self::CatchUp | Self::Handover | Self::Dense => json!({}),
             // With slow links, the logs of the followers differ, and the first election often fails.
             Self::Follow | Self::Relay | Self::ShrinkIsolated => json!({ "delay": delay }),
             Self::FollowAndRestart => json!({ "power": losing_power("1500ms"), "delay": delay }),
@@ -119,7 +130,7 @@ impl Mixture {
 pub struct Mixtures {
     /// Those of the first seeds: runs of the rehearsal, and then each of the others once.
     first: Vec<Mixture>,
-    /// Those that share every second of the later seeds.
+    /// Those that [strain the recovery](Mixture::strains_recovery). They share every second of the later seeds.
     storms: Vec<Mixture>,
     /// The order in which the other seeds repeat the rest.
     turns: Vec<Mixture>,
@@ -135,6 +146,7 @@ impl Mixtures {
         let fits = |mixture: &Mixture| match mixture {
             Mixture::Follow | Mixture::FollowAndRestart | Mixture::Handover | Mixture::Relay => follows_leader,
             Mixture::MembershipStorm | Mixture::Shrink => changes_members,
+            Mixture::CatchUp => rehearsal.is_some_and(|it| it.cuts_of_servers().any(|cut| cut.served.is_some())),
             Mixture::ShrinkIsolated => follows_leader && changes_members,
             other => RANDOM.contains(other),
         };
@@ -148,7 +160,7 @@ impl Mixtures {
         let mut mixtures = Self { first: Vec::new(), storms: Vec::new(), turns, follows_leader };
         mixtures.first = mixtures.first_round(rehearsal.map(Self::of_rehearsal).unwrap_or_default());
         // A storm does little to a single server.
-        mixtures.storms = mixtures.turns.extract_if(.., |it| it.is_storm() && !is_single).collect();
+        mixtures.storms = mixtures.turns.extract_if(.., |it| it.strains_recovery() && !is_single).collect();
         mixtures
     }
 
@@ -256,7 +268,7 @@ impl Mixtures {
     pub fn has_other_restarts(&self, seed: Seed) -> bool {
         match self.of_seed(seed) {
             // The second has only power failures, so the next mixture, which kills nodes, takes its turn.
-            Mixture::Handover | Mixture::LosePower => true,
+            Mixture::CatchUp | Mixture::Handover | Mixture::LosePower => true,
             mixture => mixture.kinds().get("kill").is_some(),
         }
     }
@@ -293,24 +305,24 @@ mod tests {
         let mut known = with_failover();
         let mixtures = Mixtures::of(Some(&known));
         assert_eq!(of_seeds(&known, 0..6), [cut(1), Follow, RestartBehind, Handover, Isolate, Storm]);
-        assert_eq!((mixtures.count(), mixtures.seeds_for_all(0)), (10, 11));
-        assert_eq!(BTreeSet::from_iter(of_seeds(&known, 0..11)).len(), 11);
-        assert_eq!(of_seeds(&known, 11..40), of_seeds(&Rehearsal { boot_calls: 0, ..with_failover() }, 11..40));
-        let untried = [&[[0, 1]][..], &[[0, 3], [12, 13]], &[[7, u64::MAX]]].map(|seeds| mixtures.untried(seeds));
-        assert_eq!(untried, [10, 7, 0]);
+        assert_eq!((mixtures.count(), mixtures.seeds_for_all(0)), (11, 12));
+        assert_eq!(BTreeSet::from_iter(of_seeds(&known, 0..12)).len(), 12);
+        assert_eq!(of_seeds(&known, 12..40), of_seeds(&Rehearsal { boot_calls: 0, ..with_failover() }, 12..40));
+        let untried = [&[[0, 1]][..], &[[0, 3], [14, 15]], &[[7, u64::MAX]]].map(|seeds| mixtures.untried(seeds));
+        assert_eq!(untried, [11, 8, 0]);
         known.replaced = Some("a".to_owned());
-        assert_eq!(Mixtures::of(Some(&known)).seeds_for_all(0), 14);
+        assert_eq!(Mixtures::of(Some(&known)).seeds_for_all(0), 15);
     }
 
     #[test]
-    fn the_storms_share_half_of_the_later_seeds_unless_there_is_only_one_server() {
+    fn the_storms_and_the_catch_up_share_half_of_the_later_seeds_unless_there_is_only_one_server() {
         let shares = |known: &Rehearsal| {
             let count = |storm| of_seeds(known, 20..140).into_iter().filter(|&it| it == storm).count();
-            [Mixture::Storm, Mixture::MembershipStorm].map(count)
+            [Mixture::Storm, Mixture::MembershipStorm, Mixture::CatchUp].map(count)
         };
-        assert_eq!(shares(&with_failover()), [60, 0]);
-        assert_eq!(shares(&Rehearsal { replaced: Some("a".to_owned()), ..with_failover() }), [30, 30]);
-        assert_eq!(shares(&Rehearsal::default()), [20, 0]);
+        assert_eq!(shares(&with_failover()), [30, 0, 30]);
+        assert_eq!(shares(&Rehearsal { replaced: Some("a".to_owned()), ..with_failover() }), [20, 20, 20]);
+        assert_eq!(shares(&Rehearsal::default()), [20, 0, 0]);
     }
 
     #[test]
@@ -319,7 +331,7 @@ mod tests {
         assert_eq!(of_seeds(&known, 0..1), [Mixture::Isolate]);
         known.cuts.iter_mut().for_each(|cut| cut.has_failed = true);
         assert_eq!(of_seeds(&known, 0..3), [cut(1), cut(0), Mixture::RestartBehind]);
-        assert_eq!(Mixtures::of(Some(&known)).seeds_for_all(0), 12);
+        assert_eq!(Mixtures::of(Some(&known)).seeds_for_all(0), 13);
         let calm = Rehearsal { fails_without_faults: true, cuts: Vec::new(), ..with_failover() };
         assert_eq!(of_seeds(&calm, 0..1), [Mixture::Rehearsed(Rehearsed::Calm)]);
         let restart = Rehearsal { fails_without_faults: false, fails_after_restart: true, ..calm };

@@ -13,8 +13,11 @@ use super::requester::{Requester, Write};
 use super::survey::PATIENCE;
 use super::tasks;
 
-/// For how long a difference must last at least, and how long a write may take to reach all copies without faults.
-const LASTS: Span = Span::secs(10);
+/// How long a write may take to reach all copies without faults.
+const REACHES_ALL: Span = Span::secs(10);
+/// For how long a difference must last at least. A replica of Redis or PostgreSQL needs a minute to notice that its
+/// primary has lost power, and only then begins to catch up.
+const LASTS: Span = Span::secs(90);
 const UNTIL_NEXT_READ: Span = Span::secs(1);
 /// How many keys a copy must have, to show that it has all.
 const SAMPLED_KEYS: usize = 8;
@@ -43,7 +46,7 @@ impl Requester<'_> {
         if writes.is_empty() {
             return Err(self.problem(Problem::NoWrite));
         }
-        let (store, places, deadline) = (self.store, self.store.places_from(0), self.store.now() + LASTS.0);
+        let (store, places, deadline) = (self.store, self.store.places_from(0), self.store.now() + REACHES_ALL.0);
         loop {
             let mut counts = vec![0; places.len()];
             for Write { key, value, .. } in &writes {
