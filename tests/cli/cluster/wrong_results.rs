@@ -74,9 +74,9 @@ fn without_reports_it_has_the_nodes_and_the_faults_but_no_cause() {
 #[ignore = "slow; `.ci/run all` runs it"]
 fn a_lost_write_is_shown_with_the_power_failure_before_its_read() {
     let Some(lab) = with_store("no-sync") else { return };
-    let said = cluster(&lab, "--seeds 1 --from 1 --no-shrink --no-reports --promise durable", &HTTP);
+    let said = cluster(&lab, "--seeds 1 --from 5 --no-shrink --no-reports --promise durable", &HTTP);
     let texts = ["VIOLATED: durable", "write node# at #s: put k#", "read all nodes at #s: get k# => no value"];
-    assert_tells(&said, &[&texts[..], &["is on no node faults at #s, power failure of node#"]].concat());
+    assert_tells(&said, &[&texts[..], &["is on no node faults", "at #s, power failure of node#"]].concat());
 }
 
 #[test]

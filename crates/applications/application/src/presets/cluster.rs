@@ -122,8 +122,8 @@ fn make_dense(scenario: &mut Scenario) {
 fn mixture_of(mixtures: &Mixtures, scenario: &Scenario, seed: Seed) -> Result<Mixture, ScenarioError> {
     let (mixture, application) = (mixtures.of_seed(seed), Application::of(scenario)?);
     let servers = application.shared_settings().server_nodes(&application.layout);
-    let needed: &[&str] = if mixture == Mixture::CatchUp { &["partition", "kill"] } else { &["partition"] };
-    let may_aim = servers.into_iter().all(|node| needed.iter().all(|kind| is_exposed(application.service(node), kind)));
+    let may_cut_each = servers.into_iter().all(|node| is_exposed(application.service(node), "partition"));
+    let may_aim = may_cut_each && (mixture != Mixture::CatchUp || !catch_up::followers(&application).is_empty());
     let is_aimed = !RANDOM.contains(&mixture) && !matches!(mixture, Mixture::Rehearsed(_) | Mixture::Dense);
     Ok(if is_aimed && !may_aim { RANDOM[seed.0 as usize % RANDOM.len()] } else { mixture })
 }
@@ -264,8 +264,9 @@ pub fn check(scenario: &Scenario, application: &Application) -> Result<(), Scena
 
 /// Corrects the random partitions of a store, unless its scenario has a timeline of the user.
 pub fn correct_partitions(plan: &mut FaultPlan, scenario: &Scenario, application: &Application) {
-    let ids = [REHEARSED_CUT, COLD_STARTS, catch_up::CATCH_UP, operator::OPERATOR, storm::DISK_ERROR];
-    let is_own = |entry: &FaultEntry| ids.iter().chain(&aimed::IDS).any(|id| entry.id.starts_with(id));
+    let ids = [REHEARSED_CUT, COLD_STARTS, operator::OPERATOR, storm::DISK_ERROR];
+    let is_own =
+        |entry: &FaultEntry| ids.iter().chain(&aimed::IDS).chain(&catch_up::IDS).any(|id| entry.id.starts_with(id));
     if !scenario.faults.timeline.iter().all(is_own) {
         return;
     }

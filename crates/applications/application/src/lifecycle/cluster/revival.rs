@@ -2,6 +2,9 @@
 //!
 //! A crash is a failure, but one that is frequent would hide all others if it ended the run. After an error of its
 //! disk, a correct server may end in almost any way, or stop serving. It must then recover from a restart.
+//!
+//! That restart reboots its machine. Linux keeps the pages of a failed sync in its cache for a while, so a server that
+//! merely restarted would find them there, and build on data that its disk lacks. Hardly any store survives that.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -34,7 +37,9 @@ pub(super) struct Revival {
     application: Rc<Application>,
     /// The servers whose programs have had an error of their disk since they last started.
     failed_disks: NodeSet,
-    /// When those are restarted, unless the store has recovered.
+    /// Those of them that have ended since, and whose machines have yet to reboot.
+    stale_caches: NodeSet,
+    /// When servers with a failed disk are restarted, unless the store has recovered.
     due: Option<Time>,
     /// Those that were restarted then.
     restarted: NodeSet,
@@ -45,8 +50,9 @@ pub(super) struct Revival {
 
 impl Revival {
     pub(super) fn of(application: &Rc<Application>) -> Option<Self> {
-        let (failed_disks, due, restarted, counts, crashes) = Default::default();
-        let revival = Self { application: Rc::clone(application), failed_disks, due, restarted, counts, crashes };
+        let (failed_disks, stale_caches, due, restarted, counts, crashes) = Default::default();
+        let revival =
+            Self { application: Rc::clone(application), failed_disks, stale_caches, due, restarted, counts, crashes };
         application.shared_settings().restarts_failed().then_some(revival)
     }
 
@@ -58,7 +64,10 @@ impl Revival {
 
     /// The program of a node has ended, or its machine has gone down.
     pub(super) fn on_end(&mut self, node: NodeId) {
-        self.failed_disks.remove(node);
+        if self.failed_disks.contains(node) {
+            self.failed_disks.remove(node);
+            self.stale_caches.insert(node);
+        }
     }
 
     /// Whether a crashed server may start again now. A store that needs an operator after a cold start gets none.
@@ -118,10 +127,16 @@ impl Revival {
 
     /// Does what is due while the store has not recovered.
     pub(super) fn work(&mut self, services: &mut Services, agenda: &mut Agenda) {
+        for node in self.stale_caches.clone().iter() {
+            if services.is_running(node) {
+                self.stale_caches.remove(node);
+                services.reboot(node, false, agenda.now + DOWN, agenda);
+            }
+        }
         if !self.failed_disks.is_empty() && self.due.is_some_and(|at| agenda.has_come(at)) {
             for node in std::mem::take(&mut self.failed_disks).iter() {
                 if services.is_running(node) {
-                    services.restart(node, agenda);
+                    services.reboot(node, false, agenda.now, agenda);
                     self.restarted.insert(node);
                 }
             }

@@ -27,6 +27,8 @@ const CUTS_IN_RUN: u64 = 6;
 /// How often a storm changes the membership. In one of this many changes it draws two nodes, which may be the same.
 const CHANGE_IN_STORM: Span = Span::secs(4);
 const TWO_LEAVE_EVERY: u64 = 3;
+/// How many of its first changes may be followed by a restart, which can be costly.
+const ROUNDS_WITH_RESTART: u64 = 4;
 
 struct Timeline<'a> {
     application: &'a Application,
@@ -122,10 +124,11 @@ impl Timeline<'_> {
     }
 
     /// A node that restarts before its next snapshot finds the removal in its log, and applies it again.
-    fn restart_after_removal(&mut self, round: u64, at: Span, servers: &[NodeId], removed: NodeId) {
+    fn restart_after_removal(&mut self, round: u64, at: Span, servers: &[NodeId], drawn: [NodeId; 2]) {
         let may_restart =
             |node: &NodeId| ["kill", COLD_START].iter().all(|it| is_exposed(self.application.service(*node), it));
-        let others: Vec<NodeId> = servers.iter().copied().filter(|&node| node != removed).filter(may_restart).collect();
+        let others: Vec<NodeId> =
+            servers.iter().copied().filter(|node| !drawn.contains(node)).filter(may_restart).collect();
         if others.is_empty() || self.random.below(2) == 0 {
             return;
         }
@@ -158,8 +161,8 @@ impl Timeline<'_> {
                 self.isolate(&format!("{CUT_LEADER}-{round}"), entry);
                 at += self.between(Span::ms(1), Span::ms(100));
             }
-            if mixture.is_storm() {
-                self.restart_after_removal(round, at, servers, drawn);
+            if mixture.is_storm() && round <= ROUNDS_WITH_RESTART {
+                self.restart_after_removal(round, at, servers, [drawn, second]);
             }
             let id = format!("{MEMBERSHIP}-{round}");
             self.entries.push(json!({ "id": id, "at": at, "who": who, "kind": { "membership": {} } }));

@@ -12,29 +12,38 @@ use seedstorm_model::fault::AfterFact;
 use seedstorm_model::process::anchor::Anchor;
 use serde_json::{Value, json};
 
-use crate::cluster::{LEADER, Rehearsal};
+use crate::cluster::LEADER;
+use crate::presets::is_exposed;
 use crate::spec::{Application, Role};
 
-/// How the ids of the entries begin.
-pub(super) const CATCH_UP: &str = "catch-up";
 /// The ids of the two kills. Their anchors are guesses, which a correct run may well not reach.
 pub const KILLS_IN_CATCH_UP: [&str; 2] = ["catch-up-kill-at-line", "catch-up-kill-at-file"];
+const RESTART: &str = "catch-up-first-restart";
+const FALL_BEHIND: &str = "catch-up-fall-behind";
+const CUT_LEADER: &str = "catch-up-cut-leader";
+/// The ids of all entries.
+pub(super) const IDS: [&str; 5] = [RESTART, FALL_BEHIND, KILLS_IN_CATCH_UP[0], KILLS_IN_CATCH_UP[1], CUT_LEADER];
+/// How many failovers fit into a run at least.
+const FAILOVERS_IN_RUN: u64 = 4;
 /// How long a node stays down that is merely restarted.
 const BRIEFLY: Span = Span::ms(10);
 /// The shortest cut of the leader.
 const SHORTEST_CUT: Span = Span::secs(3);
 
-/// A server that does not lead at the start of the faults, if one is known.
-fn follower(application: &Application, rehearsal: &Rehearsal, random: &mut Stream) -> NodeId {
-    let mut servers = application.shared_settings().server_nodes(&application.layout);
-    let follows = |node: &NodeId| {
-        let cut = rehearsal.cuts.iter().find(|cut| cut.node == application.service(*node).name);
-        cut.and_then(|cut| cut.served).is_some_and(|probe| !probe.is_failover)
-    };
-    if servers.iter().any(follows) {
-        servers.retain(follows);
+/// The servers that may be killed, and without which the store has served. If it has done so at once without some,
+/// only those are returned, since the others lead.
+pub(super) fn followers(application: &Application) -> Vec<NodeId> {
+    let Some(rehearsal) = &application.shared_settings().rehearsal else { return Vec::new() };
+    let (mut at_once, mut after_failover) = (Vec::new(), Vec::new());
+    for cut in rehearsal.cuts_of_servers() {
+        let server = application.services.iter().find(|it| it.name == cut.node && is_exposed(it, "kill"));
+        match (server, cut.served) {
+            (Some(server), Some(probe)) if probe.is_failover => after_failover.push(server.node),
+            (Some(server), Some(_)) => at_once.push(server.node),
+            _ => {}
+        }
     }
-    servers[random.below(servers.len() as u64) as usize]
+    if at_once.is_empty() { after_failover } else { at_once }
 }
 
 /// A number from 1 to 8, which is 1 in about half of the draws.
@@ -60,7 +69,7 @@ fn kill(id: &str, node: NodeId, at: Span, lasts: Span) -> Value {
 fn cut_of_leader(application: &Application, from: Span, lasts: Span) -> Value {
     let clients = application.services.iter().filter(|it| it.role == Role::Clients).map(|it| it.node);
     json!({
-        "id": format!("{CATCH_UP}-cut-leader"),
+        "id": CUT_LEADER,
         "at": from + Span::ms(1),
         "after": { "fact": AfterFact::ANY_REPAIR },
         "lasts": lasts,
@@ -69,28 +78,28 @@ fn cut_of_leader(application: &Application, from: Span, lasts: Span) -> Value {
     })
 }
 
-/// Adds the entries. The node is down for about half of the run.
+/// Adds the entries for one of the [`followers`], of which there must be some. It is down for about half of the run.
 pub(super) fn add(scenario: &mut Scenario, application: &Application, seed: Seed) -> Result<(), ScenarioError> {
     let Some(rehearsal) = &application.shared_settings().rehearsal else { return Ok(()) };
-    let mut random = RngKey::new(seed).fold_in_str(CATCH_UP).stream();
-    let node = follower(application, rehearsal, &mut random);
+    let mut random = RngKey::new(seed).fold_in_str("catch-up").stream();
+    let followers = followers(application);
+    let node = followers[random.below(followers.len() as u64) as usize];
     let boot = scenario.boot.map_or(Span::ZERO, |it| it.lasts);
+    let failover = rehearsal.failover_time();
+    scenario.run_for = scenario.run_for.max(boot + failover.unwrap_or_default().times(FAILOVERS_IN_RUN));
     let sixteenth = ((scenario.run_for - boot).0 / 16 / Span::ms(1).0).max(1);
     let mut between =
         |from: u64, to: u64| boot + Span::ms(1 + from * sixteenth + random.below((to - from) * sixteenth));
     let (restarts, leaves, returns) = (between(0, 1), between(3, 5), between(10, 13));
 
-    let mut entries = vec![
-        kill(&format!("{CATCH_UP}-restart"), node, restarts, BRIEFLY),
-        kill(&format!("{CATCH_UP}-down"), node, leaves, returns - leaves),
-    ];
+    let mut entries = vec![kill(RESTART, node, restarts, BRIEFLY), kill(FALL_BEHIND, node, leaves, returns - leaves)];
     for (id, trigger) in KILLS_IN_CATCH_UP.into_iter().zip(triggers(&mut random)) {
         let mut entry = kill(id, node, returns, BRIEFLY);
         entry["after"] = json!(trigger);
         entries.push(entry);
     }
     // Another leader knows nothing of the interrupted transfer. That shows some bugs, and hides others.
-    if let Some(failover) = rehearsal.failover_time()
+    if let Some(failover) = failover
         && rehearsal.leader.is_some()
         && random.below(2) == 0
     {
@@ -110,7 +119,7 @@ mod tests {
     use seedstorm_model::fault::FaultEntry;
 
     use super::*;
-    use crate::cluster::{Cut, LeaderRule, Probe};
+    use crate::cluster::{Cut, LeaderRule, Probe, Rehearsal};
 
     /// The entries of a seed, for a store whose first server leads.
     fn timeline(seed: u64) -> Vec<FaultEntry> {

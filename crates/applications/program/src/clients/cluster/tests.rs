@@ -313,6 +313,18 @@ fn an_error_of_a_disk_excuses_one_exit_but_no_segmentation_fault() {
 }
 
 #[test]
+fn only_the_first_restart_after_an_error_of_a_disk_reboots_the_machine() {
+    let mut run = with_restarts();
+    run.fail_disk(0, false);
+    for _ in 0..2 {
+        run.exit(0, 1, false);
+        run.load_for(Span::secs(4));
+        assert_eq!(run.reboots, 1);
+    }
+    assert_holds(&mut run);
+}
+
+#[test]
 fn a_server_that_hangs_after_an_error_of_its_disk_is_restarted_with_a_warning() {
     let ending = |mut run: Run, hangs| {
         run.fail_disk(2, hangs);

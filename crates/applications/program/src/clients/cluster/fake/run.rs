@@ -208,6 +208,8 @@ pub(in crate::clients::cluster) struct Run {
     pub(in crate::clients::cluster) facts: Vec<String>,
     /// Each wipe, with whether a removal had succeeded before it.
     pub(in crate::clients::cluster) wipes: Vec<(usize, bool)>,
+    /// How often the director has rebooted a machine.
+    pub(in crate::clients::cluster) reboots: usize,
     /// The server on which each command for a change has run.
     pub(in crate::clients::cluster) asked: Vec<usize>,
     /// What the clients were last told about each server.
@@ -260,6 +262,7 @@ impl Run {
             violation,
             facts,
             wipes,
+            reboots: 0,
             asked,
             presences,
         }
@@ -345,6 +348,7 @@ impl Run {
             Action::Cut(cuts) => self.cut(&cuts, 1),
             Action::Reboot { node, is_wiped } => {
                 self.wipes.extend(is_wiped.then(|| (place_of(node), self.removed.remove(&place_of(node)))));
+                self.reboots += 1;
                 self.reboot(place_of(node), is_wiped);
             }
             Action::Report { name, .. } => self.facts.push(name.to_owned()),
