@@ -39,7 +39,8 @@ pub(super) fn vary(kinds: &mut Map<String, Value>, seed: Seed) {
     }
 }
 
-/// Lets a write or a sync fail in the first half of some storms. In half of those, that happens to the leader.
+/// Lets a write or a sync fail in some storms. That happens to any server in the first half, so that other faults
+/// follow, or to the leader at the end, so that none deposes a leader that has stopped serving.
 pub(super) fn add_disk_error(
     scenario: &mut Scenario,
     application: &Application,
@@ -61,9 +62,11 @@ pub(super) fn add_disk_error(
     }
     let has_leader = settings.rehearsal.as_ref().is_some_and(|it| it.leader.is_some() && it.behind_proxy.is_empty());
     let drawn = servers[random.below(servers.len() as u64) as usize].node;
-    let who = if has_leader && random.below(2) == 0 { json!({ "role": LEADER }) } else { json!(drawn) };
+    let is_for_leader = has_leader && random.below(2) == 0;
     let boot = scenario.boot.map_or(Span::ZERO, |boot| boot.lasts);
-    let at = boot + Span::ms(1 + random.below((scenario.run_for - boot).0 / Span::ms(2).0 + 1));
+    let early = boot + Span::ms(1 + random.below((scenario.run_for - boot).0 / Span::ms(2).0 + 1));
+    let late = early.max(Span(scenario.run_for.0.saturating_sub(FULL_FOR.times(2).0)));
+    let (at, who) = if is_for_leader { (late, json!({ "role": LEADER })) } else { (early, json!(drawn)) };
     let entry = json!({ "id": DISK_ERROR, "at": at, "lasts": FULL_FOR, "who": who, "kind": { kind: {} } });
     scenario.faults.timeline.push(parse_settings(&entry, "faults")?);
     Ok(())
