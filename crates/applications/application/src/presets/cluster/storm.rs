@@ -6,6 +6,7 @@
 use seedstorm_base::rng::{RandomSource, RngKey, Seed};
 use seedstorm_base::time::Span;
 use seedstorm_kernel::scenario::{Scenario, ScenarioError, parse_settings};
+use seedstorm_model::fault::{FaultPlan, Target};
 use serde_json::{Map, Value, json};
 
 use crate::cluster::LEADER;
@@ -16,6 +17,8 @@ use crate::spec::{Application, COLD_START, Service};
 pub(super) const DISK_ERROR: &str = "disk-error";
 /// For how long a disk is full. That is enough for some write to need a new block.
 const FULL_FOR: Span = Span::ms(500);
+/// How long a store is left alone before the disk of its leader fails, so that it has one.
+const CALM_FOR: Span = Span::secs(2);
 
 #[derive(Clone, Copy, PartialEq)]
 enum Addition {
@@ -70,4 +73,14 @@ pub(super) fn add_disk_error(
     let entry = json!({ "id": DISK_ERROR, "at": at, "lasts": FULL_FOR, "who": who, "kind": { kind: {} } });
     scenario.faults.timeline.push(parse_settings(&entry, "faults")?);
     Ok(())
+}
+
+/// Takes out the random faults that would depose a leader around the error of its disk.
+pub(super) fn calm_before_error_of_leader(plan: &mut FaultPlan) {
+    let error = plan.timeline.iter().find(|entry| entry.id == DISK_ERROR && !matches!(entry.who, Target::Nodes(_)));
+    let Some(error_at) = error.and_then(|entry| entry.at) else { return };
+    plan.timeline.retain(|entry| {
+        let ends_before = entry.at.zip(entry.lasts).is_some_and(|(at, lasts)| at + lasts + CALM_FOR <= error_at);
+        ends_before || !["kill", "partition"].contains(&entry.sequence())
+    });
 }
