@@ -274,7 +274,10 @@ pub fn correct_partitions(plan: &mut FaultPlan, scenario: &Scenario, application
     let cut = plan.timeline.iter().find(|entry| entry.id == REHEARSED_CUT);
     let cut_ends = cut.and_then(|cut| Some(cut.at? + cut.lasts?));
     plan.timeline.retain(|entry| is_own(entry) || entry.kind.kind() != FaultKind::Partition || entry.at >= cut_ends);
-    storm::calm_before_error_of_leader(plan);
+    // A scenario of the user's may have an entry with the same id.
+    if application.shared_settings().restarts_failed() {
+        storm::calm_before_error_of_leader(plan);
+    }
     spare_clients(plan, application);
 }
 
