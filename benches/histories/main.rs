@@ -1,5 +1,6 @@
 //! Measures how fast histories are checked: recorded ones compared with Porcupine, one of a million operations, those
-//! with timed-out writes, transactions, and those of simulated runs compared with the duration of the run.
+//! with timed-out writes, transactions, queues, locks and counters, and those of simulated runs compared with the
+//! duration of the run.
 //!
 //! `cargo bench --bench histories` prints all of it. Porcupine's times are constants, measured once on a machine with
 //! two cores, in one thread, without parsing. The ratio is meaningful only on such a machine. Our times are medians of
@@ -7,6 +8,7 @@
 
 mod memory;
 mod million;
+mod objects;
 mod recorded;
 mod runs;
 mod timeouts;
@@ -41,6 +43,9 @@ fn main() {
     }
     if on("transactions") {
         transactions::report();
+    }
+    if on("objects") {
+        objects::report();
     }
     if on("runs") {
         runs::report();

@@ -13,6 +13,7 @@ mod leaders;
 mod logins;
 mod lost_writes;
 mod machines;
+mod objects;
 mod rehearsal;
 mod sharing;
 mod storms;

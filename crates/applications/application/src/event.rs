@@ -167,6 +167,8 @@ pub enum StoreEvent {
     },
     /// This server lacks an acknowledged write, although the time for the recovery is up.
     Lacks(NodeId),
+    /// A queue still delivers missing messages, although the time for its drain is up.
+    StillDelivers,
     /// A write was acknowledged, by this server if that is known.
     Acknowledged(Option<NodeId>),
     /// A client has not gone to this server when it was asked to, so it is not known whether that serves again.

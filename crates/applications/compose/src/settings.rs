@@ -18,9 +18,9 @@ pub const SCENARIO_KEYS: &[&str] = &[
 /// The settings of a project that become `params` of the scenario.
 #[rustfmt::skip]
 pub const PROJECT_KEYS: &[&str] = &[
-    "client", "cpu", "failover", "fault_level", "image_sources", "keep_alive", "local_get", "long_partitions",
-    "membership", "operator", "plain_reads", "quiet_after", "rehearse", "restart_failed", "servers", "shortcuts", "sql",
-    "start_date", "wait_for_setup",
+    "client", "clock_jumps", "cpu", "failover", "fault_level", "image_sources", "keep_alive", "local_get",
+    "long_partitions", "membership", "operator", "plain_reads", "quiet_after", "rehearse", "restart_failed", "servers",
+    "shortcuts", "sql", "start_date", "wait_for_setup",
 ];
 
 /// The settings that a project has for all services, or a service for itself.

@@ -64,12 +64,32 @@ impl Call {
         serde_json::from_str(op.carried()?).ok()
     }
 
-    pub(crate) fn to_op(&self) -> Op {
+    /// A call without a key.
+    #[must_use]
+    pub fn new(f: &str, value: Value) -> Self {
+        Self { f: f.to_owned(), key: Value::Null, value, is_final: false, counted_as: None }
+    }
+
+    /// The same call as one that seedstorm makes on its own, to probe a store.
+    #[must_use]
+    pub fn as_probe(&self) -> Self {
+        Self { counted_as: Some("probe".to_owned()), ..self.clone() }
+    }
+
+    /// The operation of the simulator that carries it.
+    #[must_use]
+    pub fn to_op(&self) -> Op {
         Op::carrying(json::to_string(self))
     }
 }
 
 impl Completion {
+    /// The reply to an operation that is none of the key-value store, and has had this result.
+    #[must_use]
+    pub fn reply_with(result: &Value) -> Reply {
+        Reply::Answer(Answer::Value(Some(result.to_string().into())))
+    }
+
     /// The reply to this operation. If the outcome is unknown there is none, and the client's timeout ends it.
     ///
     /// # Errors
@@ -86,7 +106,7 @@ impl Completion {
         Ok(Some(Reply::Answer(match (op, &value) {
             (Op::Cas { .. }, Value::Bool(false)) => Answer::Mismatch,
             (_, Value::Bool(false)) if Call::of(op).f == "cas" => return Ok(Some(Reply::Refused(FAILED))),
-            _ if is_own => Answer::Value(Some(value.to_string().into())),
+            _ if is_own => return Ok(Some(Self::reply_with(&value))),
             (Op::Get(_), Value::String(_) | Value::Null) => Answer::Value(held),
             (Op::Get(_), _) => return wrong("a string, or null if the key has no value"),
             (Op::Put(..), _) => Answer::Done,

@@ -9,6 +9,9 @@ mod conflict;
 mod host_process;
 mod isolation;
 mod judge;
+mod object;
+mod object_checks;
+mod object_properties;
 mod params;
 mod promise;
 mod property;
@@ -21,7 +24,11 @@ pub use call::{Call, Completion};
 pub use checker_command::{CheckerCommand, CheckerOutput, Confinement};
 pub use isolation::Isolation;
 pub use judge::{Judge, excerpt, unanswered_finals};
-pub use params::{Definition, Params, Promise, TransactionParams};
+pub use object::{ACQUIRE, ADD, DEQUEUE, DRAIN, DRAINED, ENQUEUE, READ, RELEASE};
+pub use object_properties::{
+    CounterBounds, ExactlyOnce, Exclusive, Fenced, HAS_POSITIONS, NoInventedMessages, Ordered, Positions,
+};
+pub use params::{Definition, Kind, Object, Params, Promise, Promises, TransactionParams};
 pub use property::{Durable, Judged, Judgement, Linearizable, ValidHistory};
 pub use serde_json::{Value, json};
 pub use template::Template;

@@ -58,8 +58,11 @@ fn value_of(client: ClientId, n: u64) -> Value {
 
 impl PromiseLoad {
     pub(crate) fn of(params: &Params) -> Option<Self> {
+        if !params.operations.is_empty() || params.kind.object().is_some() {
+            return None;
+        }
         Some(Self {
-            promise: params.promise.filter(|_| params.operations.is_empty())?,
+            promise: *params.promise.0.first()?,
             shared: Kv::new(&params.of_store()),
             lists: if params.separate_appends { params.keys } else { 0 },
             first_own_key: FIRST_OWN_KEY.max(params.keys.saturating_mul(2).saturating_add(FIRST_SHARED_KEY)),
@@ -141,12 +144,14 @@ mod tests {
     use seedstorm_base::rng::{RngKey, Seed};
 
     use super::*;
+    use crate::params::Promises;
 
     const CLIENT: ClientId = ClientId(1);
     const ID: OpId = OpId { client: CLIENT, n: 0 };
 
     fn load(promise: Promise) -> PromiseLoad {
-        PromiseLoad::of(&Params { promise: Some(promise), clients: 3, appends: 0, ..Params::default() }).unwrap()
+        PromiseLoad::of(&Params { promise: Promises(vec![promise]), clients: 3, appends: 0, ..Params::default() })
+            .unwrap()
     }
 
     fn draw(load: &PromiseLoad, client: u32, n: u64) -> Op {
@@ -165,7 +170,7 @@ mod tests {
     #[test]
     fn keys_that_get_appends_are_read_and_never_overwritten() {
         let load = PromiseLoad::of(&Params {
-            promise: Some(Promise::Linearizable),
+            promise: Promises(vec![Promise::Linearizable]),
             clients: 1,
             separate_appends: true,
             ..Params::default()

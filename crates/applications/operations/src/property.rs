@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use seedstorm_base::json;
 use seedstorm_base::time::Time;
 use seedstorm_history::HistoryOp;
-use seedstorm_history::checker::{HistoryModel, ObjectModel, Table, Workload};
+use seedstorm_history::checker::{HistoryModel, ObjectModel, Promises, Table, Workload};
 use seedstorm_history::operations::{Answer, History};
 use seedstorm_history::recording::{Options, Question};
 use seedstorm_kernel::runner::give_up;
@@ -21,7 +21,8 @@ use crate::call::{Call, history_op};
 use crate::checker::Checker;
 use crate::checker_command::Confinement;
 use crate::judge::{Judge, excerpt, unanswered_finals};
-use crate::params::Params;
+use crate::object_checks::{self, ObjectPromise};
+use crate::params::{Object, Params, Promise};
 use crate::transaction_checks::{IsolationPromise, check_commits};
 use crate::{access, conflict};
 
@@ -41,6 +42,8 @@ pub struct Judgement {
     reads_every_server: bool,
     /// What a database promises, if clients run transactions.
     pub(crate) isolation: Option<IsolationPromise>,
+    /// What a queue, a lock or a counter promises, if clients share one.
+    pub(crate) object: Option<ObjectPromise>,
 }
 
 /// The configuration of a protocol whose clients have [`Requests`](crate::Requests).
@@ -69,6 +72,7 @@ impl Judgement {
         }
         let checker = params.checker.as_deref().map(|command| Checker::new(command, confinement)).transpose();
         let checker = checker.map_err(|why| ParamError::new("checker", why))?;
+        let object = ObjectPromise::of(params)?;
         let model = model_of(params)?;
         if has_own_operations && model.is_none() && checker.is_none() {
             let message =
@@ -79,7 +83,7 @@ impl Judgement {
             Some(name) == params.model.as_deref() && functions.contains(&"read") && functions.contains(&"write")
         });
         let isolation = isolation_of(params)?;
-        Ok(Self { has_own_operations, model, has_register_model, checker, isolation, ..Self::default() })
+        Ok(Self { has_own_operations, model, has_register_model, checker, isolation, object, ..Self::default() })
     }
 
     /// For a scenario without any node for clients, which has no history to check.
@@ -100,6 +104,10 @@ impl Judgement {
         self.has_own_operations
     }
 
+    pub(crate) fn has(&self, object: Object) -> bool {
+        self.object.is_some_and(|promise| promise.object == object)
+    }
+
     /// An operation under the name that the model has for it.
     fn model_op(&self, op: &Op, reply: Option<&Reply>) -> HistoryOp {
         let exported = history_op(op, reply);
@@ -116,7 +124,7 @@ fn isolation_of(params: &Params) -> Result<Option<IsolationPromise>, ParamError>
     let Some(transactions) = &params.transactions else { return Ok(None) };
     let others = [
         ("operations", !params.operations.is_empty()),
-        ("promise", params.promise.is_some()),
+        ("promise", !params.promise.is_empty()),
         ("model", params.model.is_some()),
     ];
     if let Some((field, _)) = others.into_iter().find(|(_, is_set)| *is_set) {
@@ -158,6 +166,10 @@ fn model_of(params: &Params) -> Result<Option<Judge>, ParamError> {
         let stray = stray.into_iter().find(|(_, is_set)| *is_set);
         return stray.map_or(Ok(None), |(field, _)| Err(ParamError::new(field, "this needs a \"model\"")));
     };
+    let (exactly_once, ordered) = (params.promise.has(Promise::ExactlyOnce), params.promise.has(Promise::Ordered));
+    options.promises = Promises { exactly_once, ordered, lease: params.lease };
+    let field = if params.lease.is_some() { "lease" } else { "promise" };
+    let model = options.promises.model_for(model).map_err(|why| ParamError::new(field, why))?;
     let fits = match options.question {
         None => true,
         Some(Question::Linearizable) => {
@@ -239,7 +251,8 @@ impl<P: Process<Op = Op, Reply = Reply, Config: Judged>> Property<P> for ValidHi
 
     fn on_history(&mut self, now: Time, history: &History<Op, Reply>) -> (Time, Evaluation) {
         // The final reads of transactions are repeated until they succeed, or the run fails.
-        let is_final = |op: &Op| self.judgement.isolation.is_none() && Call::own(op).is_some_and(|call| call.is_final);
+        let is_repeated = self.judgement.isolation.is_some() || self.judgement.object.is_some();
+        let is_final = |op: &Op| !is_repeated && Call::own(op).is_some_and(|call| call.is_final);
         self.notes = Vec::from_iter(unanswered_finals(history, is_final));
         self.judge(now, history)
     }
@@ -277,7 +290,12 @@ impl<P: Process<Op = Op, Reply = Reply, Config: Judged>> Property<P> for Lineari
     fn applies(config: &P::Config) -> bool {
         let Judgement { has_own_operations, lacks_clients, has_register_model, reads_any_server, isolation, .. } =
             *config.judgement();
-        !has_own_operations && !lacks_clients && !has_register_model && !reads_any_server && isolation.is_none()
+        !has_own_operations
+            && !lacks_clients
+            && !has_register_model
+            && !reads_any_server
+            && isolation.is_none()
+            && config.judgement().object.is_none()
     }
 
     fn new(_: &P::Config, _: &ClusterLayout) -> Self {
@@ -299,28 +317,40 @@ impl<P: Process<Op = Op, Reply = Reply, Config: Judged>> Property<P> for Lineari
 
 /// No acknowledged write is lost. Each key is written once, and later read from all servers, so this is what
 /// [`check::Linearizable`] finds in such a history. With transactions, the final reads must have each committed append.
+/// A queue must deliver each acknowledged message.
 #[derive(Clone, Debug)]
 pub struct Durable {
     has_transactions: bool,
+    has_queue: bool,
     reads_every_server: bool,
+    notes: Vec<String>,
 }
 
 impl<P: Process<Op = Op, Reply = Reply, Config: Judged>> Property<P> for Durable {
     const NAME: &'static str = "durable";
-    const ABOUT: &'static str = "after the faults, the store has each write that was acknowledged";
+    const ABOUT: &'static str = "after the faults, the store has each write or message that was acknowledged";
 
     fn applies(config: &P::Config) -> bool {
-        config.judgement().reads_any_server || config.judgement().isolation.is_some()
+        let judgement = config.judgement();
+        judgement.reads_any_server || judgement.isolation.is_some() || judgement.has(Object::Queue)
     }
 
     fn new(config: &P::Config, _: &ClusterLayout) -> Self {
         let Judgement { isolation, reads_every_server, .. } = *config.judgement();
-        Self { has_transactions: isolation.is_some(), reads_every_server }
+        let has_queue = config.judgement().has(Object::Queue);
+        Self { has_transactions: isolation.is_some(), has_queue, reads_every_server, notes: Vec::new() }
+    }
+
+    fn report(&self, report: &mut Report) {
+        report.notes.extend(self.notes.clone());
     }
 
     fn on_history(&mut self, now: Time, history: &History<Op, Reply>) -> (Time, Evaluation) {
         if self.has_transactions {
             return check_commits(now, history);
+        }
+        if self.has_queue {
+            return object_checks::check_drain(now, history, &mut self.notes);
         }
         if !history.operations.iter().any(|operation| operation.op.is_read() && operation.reply.is_some()) {
             return (now, Evaluation::Skip);

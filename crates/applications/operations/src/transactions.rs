@@ -81,7 +81,22 @@ impl Transaction {
         self.steps.iter().map(MicroOp::to_value).collect()
     }
 
-    fn to_op(&self) -> Op {
+    /// The same transaction with the results that a client has returned for it, if they fit its steps.
+    #[must_use]
+    pub fn with_results(&self, results: &Value) -> Option<Self> {
+        let results = results.as_array().filter(|results| results.len() == self.steps.len())?;
+        let with_result = |(step, result): (&MicroOp, &Value)| match (step, MicroOp::of(result)?) {
+            (&MicroOp::Read(key, _), MicroOp::Read(same, list)) if key == same => {
+                (list.is_some() || result[2].is_null()).then(|| MicroOp::Read(key, Some(list.unwrap_or_default())))
+            }
+            (_, other) => (other == *step).then_some(other),
+        };
+        Some(Self { steps: self.steps.iter().zip(results).map(with_result).collect::<Option<_>>()?, ..*self })
+    }
+
+    /// The operation that carries it.
+    #[must_use]
+    pub fn to_op(&self) -> Op {
         let counted_as = (!self.is_final && self.appends().next().is_none()).then(|| READ_ONLY.to_owned());
         let (f, value) = (TRANSACTION.to_owned(), self.to_value());
         Call { f, key: Value::Null, value, is_final: self.is_final, counted_as }.to_op()

@@ -3,9 +3,10 @@
 use seedstorm_base::ids::{ClientId, OpId};
 use seedstorm_base::intern::intern;
 use seedstorm_base::json;
-use seedstorm_base::rng::{RandomSource, RngKey, Seed};
+use seedstorm_base::rng::{RandomSource, RngKey, Seed, Stream};
 use seedstorm_base::time::Span;
 use seedstorm_history::HistoryOp;
+use seedstorm_history::operations::Answer;
 use seedstorm_kv::kv::{Kv, Op, Reply};
 use seedstorm_model::conflict::Access;
 use seedstorm_model::process::Process;
@@ -13,7 +14,8 @@ use seedstorm_model::workload::{Outcome, Step, Workload};
 
 use crate::access;
 use crate::call::{Call, history_op};
-use crate::params::{Definition, Params};
+use crate::object::ObjectLoad;
+use crate::params::{Definition, Object, Params};
 use crate::promise::PromiseLoad;
 use crate::template::Draw;
 use crate::transactions::TransactionLoad;
@@ -35,7 +37,11 @@ pub struct Requests {
     of_promise: Option<PromiseLoad>,
     /// The same if it states `transactions`.
     of_transactions: Option<TransactionLoad>,
+    /// The same if its `kind` is a queue, a lock or a counter.
+    of_object: Option<ObjectLoad>,
     table: Vec<(String, Definition)>,
+    /// Whether the `promise` is for the model of that table.
+    has_promise_of_queue: bool,
     clients: u64,
     /// How many unique numbers an operation needs at most.
     uniques: u64,
@@ -73,7 +79,9 @@ impl<P: Process<Op = Op, Reply = Reply>> Workload<P> for Requests {
             store: Kv::new(&params.of_store()),
             of_promise: PromiseLoad::of(params),
             of_transactions: TransactionLoad::of(params),
+            of_object: ObjectLoad::of(params),
             table,
+            has_promise_of_queue: params.promise.check(Some(Object::Queue)).is_ok(),
             clients: params.clients.into(),
             uniques,
             has_recovered: false,
@@ -83,6 +91,9 @@ impl<P: Process<Op = Op, Reply = Reply>> Workload<P> for Requests {
     fn op(&self, client: ClientId, n: u64, rng: &mut dyn RandomSource) -> Option<Op> {
         if let Some(load) = &self.of_transactions {
             return Some(load.op(OpId { client, n }, n * self.clients, rng));
+        }
+        if let Some(load) = &self.of_object {
+            return Some(load.op(client, n, rng));
         }
         if let Some(load) = &self.of_promise {
             return Some(load.op(client, n, rng));
@@ -121,6 +132,11 @@ impl<P: Process<Op = Op, Reply = Reply>> Workload<P> for Requests {
     }
 
     fn why_unused(&self, field: &str) -> Option<&'static str> {
+        if self.of_object.is_some() {
+            let is_of_store =
+                ["keys", "reads", "writes", "appends", "separate_appends", "cas", "value_bytes"].contains(&field);
+            return is_of_store.then_some("this \"kind\" replaces the key-value workload");
+        }
         if self.of_transactions.is_some() {
             let is_of_store = ["reads", "writes", "appends", "separate_appends", "cas", "value_bytes"].contains(&field);
             return is_of_store.then_some("\"transactions\" replaces the key-value workload");
@@ -131,7 +147,8 @@ impl<P: Process<Op = Op, Reply = Reply>> Workload<P> for Requests {
         if field == "separate_appends" {
             return Some("it needs a \"promise\"");
         }
-        let is_of_store = ["keys", "reads", "writes", "appends", "cas", "value_bytes", "promise"].contains(&field);
+        let is_of_store = ["keys", "reads", "writes", "appends", "cas", "value_bytes"].contains(&field)
+            || field == "promise" && !self.has_promise_of_queue;
         (is_of_store && !self.table.is_empty()).then_some("\"operations\" replaces the key-value workload")
     }
 
@@ -154,6 +171,9 @@ impl<P: Process<Op = Op, Reply = Reply>> Workload<P> for Requests {
     fn on_reply(&mut self, id: OpId, op: &Op, reply: Reply) -> Step<Op, Reply> {
         self.of_promise.iter_mut().for_each(|load| load.on_reply(id, op, &reply));
         self.of_transactions.iter_mut().for_each(|load| load.on_reply(id, op, &reply));
+        if let Some(load) = &mut self.of_object {
+            load.on_reply(id, op, &reply);
+        }
         self.has_recovered |= reply.outcome() == Outcome::Ok && Call::own(op).is_some_and(|call| call.is_final);
         Step::Judge(reply)
     }
@@ -162,14 +182,30 @@ impl<P: Process<Op = Op, Reply = Reply>> Workload<P> for Requests {
         op.is_read()
     }
 
+    fn release_after(&self, op: &Op, rng: &mut dyn FnMut() -> Stream) -> Option<(Span, Op)> {
+        self.of_object.as_ref()?.release_after(op, &mut rng())
+    }
+
+    fn answer_to_node(reply: &Reply) -> Answer {
+        match reply.outcome() {
+            Outcome::Ok => Answer::Ok,
+            Outcome::Unknown => Answer::Info,
+            Outcome::Refused | Outcome::Redirect(_) | Outcome::Busy => Answer::Fail,
+        }
+    }
+
     fn has_finale(&self) -> bool {
         self.of_promise.is_some()
+            || self.of_object.is_some()
             || self.of_transactions.is_some()
             || self.table.iter().any(|(_, definition)| definition.is_final)
     }
 
     fn final_op(&mut self, client: ClientId, n: u64, since_heal: Span) -> Option<(Span, Op)> {
         if let Some(load) = &mut self.of_transactions {
+            return load.final_op(client);
+        }
+        if let Some(load) = &mut self.of_object {
             return load.final_op(client);
         }
         if let Some(load) = &mut self.of_promise {

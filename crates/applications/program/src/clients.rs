@@ -8,7 +8,7 @@ pub(crate) mod records;
 pub(crate) mod script;
 
 use seedstorm_application::event::Order;
-use seedstorm_base::ids::{NodeId, OpId};
+use seedstorm_base::ids::{ClientId, NodeId, OpId};
 use seedstorm_base::rng::{RandomSource, Stream};
 use seedstorm_kv::kv::{Op, Reply};
 
@@ -40,6 +40,11 @@ pub(crate) trait Client {
 
     /// The same, just after they have run.
     fn after_programs(&mut self, _machine: &mut Server) {}
+
+    /// Stops the process of a client until its next operation. Returns whether there is one.
+    fn pause(&mut self, _client: ClientId) -> bool {
+        false
+    }
 
     /// The error that most likely explains why operations fail.
     fn last_error(&self, _machine: Option<&Server>, records: &Records) -> Option<String> {
@@ -73,6 +78,13 @@ impl Attempt<'_> {
 pub(crate) struct Progress {
     pub(crate) replies: Vec<(OpId, Reply)>,
     pub(crate) facts: Vec<NodeFact>,
+    pub(crate) probes: Vec<ProbeStep>,
     /// When they need another turn, even if no message arrives.
     pub(crate) wakes_at: Option<u64>,
+}
+
+/// An event of an operation that the clients make on their own, and that belongs in the history.
+pub(crate) enum ProbeStep {
+    Invoked(OpId, Op),
+    Returned(OpId, Reply),
 }

@@ -387,7 +387,10 @@ impl Process for Node {
 
     fn strike(&mut self, strike: &Strike) -> bool {
         match &mut self.role {
-            Role::Clients(platform, _) => platform.strike(strike),
+            Role::Clients(platform, client) => match *strike {
+                Strike::PauseClient(id) => client.pause(id),
+                _ => platform.strike(strike),
+            },
             Role::Server(server) => server.strike(strike),
             Role::Waiting => false,
         }

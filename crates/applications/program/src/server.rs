@@ -322,6 +322,7 @@ impl Server {
                 self.state.is_terminating = has_program && self.machine.terminate();
                 self.state.is_terminating
             }
+            Strike::PauseClient(_) => false,
             Strike::KillChild(drawn) => {
                 let has_killed = has_program && self.machine.kill_child(drawn);
                 self.state.has_lost_child |= has_killed;

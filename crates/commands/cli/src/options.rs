@@ -4,6 +4,7 @@ pub mod added;
 pub mod bug_hunts;
 pub(crate) mod checker;
 pub mod ci_output;
+pub mod client;
 pub mod corpus;
 pub mod failure_args;
 pub mod fault_level;

@@ -19,6 +19,7 @@ use seedstorm_cli::report::terminal::{clipped, count, plural, short_duration};
 use seedstorm_kernel::sim::Outcome;
 use seedstorm_model::anomaly::Anomaly;
 use seedstorm_model::conflict::Conflict;
+use seedstorm_model::episode::Episode;
 use seedstorm_model::label::Label;
 use seedstorm_oracle::results::Rule;
 
@@ -105,7 +106,12 @@ pub(crate) fn answer(diagnosis: &Diagnosis, outcome: &Outcome, names: &NodeNames
     if let Some(anomaly) = &anomaly {
         telling.add_anomaly(anomaly, &violation.evidence, &mut answer);
     }
+    let episode = Episode::of(&violation.evidence);
+    if let Some(episode) = &episode {
+        telling.add_episode(episode, &mut answer);
+    }
     let first_step = conflict.as_ref().map(Conflict::first_step).or(anomaly.as_ref().map(Anomaly::first_step));
+    let first_step = first_step.or(episode.as_ref().map(|it| it.first_step));
     telling.add_leaders(first_step.map(|[_, ended]| ended), violation.at, &mut answer);
     last_output::complete(&mut answer, violation, &diagnosis.failing, story.test.as_ref());
     // The evidence of a tokio service does not have its name.
@@ -125,7 +131,7 @@ pub(crate) fn answer(diagnosis: &Diagnosis, outcome: &Outcome, names: &NodeNames
     answer.faults.extend(story.faults().iter().map(|fault| telling.id(fault).to_owned()));
     answer.effects.extend(telling.losses(conflict.as_ref().and_then(Conflict::lost_value)));
     let best = story.best(usize::MAX);
-    for line in story.lines.iter().filter(|_| anomaly.is_none()) {
+    for line in story.lines.iter().filter(|_| anomaly.is_none() && episode.is_none()) {
         // The title already says how a program has ended, but it has no backtrace.
         let entry = diagnosis.entry(line);
         let is_in_title = answer.title != violation.property

@@ -4,6 +4,7 @@ mod activity;
 mod args;
 mod nodes;
 mod ports;
+mod promises;
 pub(crate) mod rehearsal;
 pub(crate) mod report;
 pub(crate) mod results;
@@ -18,7 +19,6 @@ use std::time::Instant;
 use seedstorm_application::secrets::Syntax;
 use seedstorm_application::settings::Settings;
 use seedstorm_application::spec::PROTOCOL;
-use seedstorm_base::suggest::unknown_name;
 use seedstorm_campaign::runner::Runner;
 use seedstorm_cli::options::added::Command;
 use seedstorm_cli::options::ci_output::open_first_report;
@@ -34,16 +34,12 @@ use seedstorm_cli::terminal::progress::Progress;
 use seedstorm_cli::terminal::spinner::Spinner;
 use seedstorm_kernel::runner::runner_named;
 use seedstorm_kernel::scenario::Scenario;
-use seedstorm_operations::IsolationPromise;
 
 use nodes::Cluster;
 use results::StoreResults;
 use trial::Trials;
 
 pub(crate) use args::Args;
-
-/// What a store without transactions can promise.
-const PROMISES: [&str; 2] = ["linearizable", "durable"];
 
 impl Command for Args {
     fn execute(&self, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
@@ -174,14 +170,8 @@ fn check(args: &Args) -> Result<(), CliError> {
     if args.options.shard.is_some() && args.options.seeds.is_none() {
         return Err(CliError::input("--shard needs --seeds"));
     }
-    check_promise(args)?;
+    args.check_workload()?;
     check_client(args)?;
-    let overwrites = args.cas.as_ref().map(|_| "--cas").or(args.append.as_ref().map(|_| "--append"));
-    if let Some(option) = overwrites.filter(|_| args.promise() == "durable") {
-        return Err(CliError::input(format!(
-            "{option}: --promise durable writes each key only once; remove one of these options"
-        )));
-    }
     let checked = args.requests().map_or(Ok(()), |requests| requests.check());
     let checked = checked.and_then(|()| args.membership().map_or(Ok(()), |commands| commands.check()));
     let checked = checked.and_then(|()| Settings::check_operator(&args.operator));
@@ -203,16 +193,4 @@ fn check_client(args: &Args) -> Result<(), CliError> {
         }
     }
     Ok(())
-}
-
-fn check_promise(args: &Args) -> Result<(), CliError> {
-    let (promise, level) = (args.promise(), args.promise().parse::<IsolationPromise>());
-    let why = match (args.database()?, level) {
-        (Some(_), Ok(_)) => return Ok(()),
-        (Some(_), Err(why)) => format!("{why}; committed transactions must survive at every level"),
-        (None, _) if PROMISES.contains(&promise) => return Ok(()),
-        (None, Ok(_)) => "an isolation level needs --sql; other stores are `linearizable` or `durable`".to_owned(),
-        (None, Err(_)) => unknown_name(&format!("there is no promise {promise:?}"), promise, PROMISES),
-    };
-    Err(CliError::input(format!("--promise: {why}")))
 }

@@ -44,7 +44,10 @@ pub use table::Table;
 pub(crate) use touch::failed_source;
 pub use view::{AnomalyView, Arrow, Party};
 pub(crate) use workload::FINAL_READ;
-pub use workload::{Caveat, Workload, stability_times};
+pub use workload::{
+    Caveat, DUPLICATE, Loss, Promises, REORDERED, REPLACED, UNEXPECTED, WRONG_POSITION, Workload, lost_messages,
+    message_in, stability_times,
+};
 
 /// The name of a value in a table of all values with their names.
 fn name_in<T: Copy + PartialEq>(all: &[(&'static str, T)], value: T) -> &'static str {

@@ -9,6 +9,9 @@ use seedstorm_base::time::Time;
 
 use crate::{Event, HistoryOp, Kind, Value};
 
+/// The operations with which seedstorm probes a store are those of the clients from this number on.
+pub const FIRST_PROBE: u32 = 1_000_000;
+
 /// No client has such a number.
 const FIRST_EXTRA_PROCESS: u64 = 1 << 48;
 

@@ -14,9 +14,10 @@ use std::sync::atomic::AtomicBool;
 use seedstorm_base::suggest::unknown_name;
 use serde::Serialize;
 
+use super::checker::Promises;
 use super::checker::{
     self, Anomaly, Consistency, FailMeaning, HistoryModel, Initial, Level, ObjectModel, Operation, Precedence, Shape,
-    Table, Transactions, Workload,
+    Table, Transactions,
 };
 use super::linearizability::{Limits, Verdict};
 use super::read::{Entry, too_much};
@@ -81,6 +82,8 @@ pub struct Options {
     pub has_exact_types: bool,
     /// Whether a read that returns nil says nothing, as for Knossos.
     pub nil_is_unknown: bool,
+    /// What a queue or a lock promises. These promises select its model.
+    pub promises: Promises,
 }
 
 impl Options {
@@ -232,6 +235,8 @@ pub struct Recording {
     pub model: Option<HistoryModel>,
     /// What is asked.
     pub question: Option<Question>,
+    /// What a queue or a lock promises.
+    pub promises: Promises,
     /// The operations in the order of their invocations. Failed ones are among them if the model judges these.
     pub operations: Vec<Operation>,
     /// How they were recorded.
@@ -283,10 +288,11 @@ impl Recording {
             types::unify(&mut operations, &mut notes);
             let subject = subject::determine(&mut operations, &finals, &mut notes)?;
             initial = first::determine(subject, format, &operations, stop(), &mut notes)?;
-            let judges_failed = matches!(
-                subject.model,
-                HistoryModel::Lists | HistoryModel::Registers | HistoryModel::Workload(Workload::Kafka)
-            );
+            let judges_failed = match subject.model {
+                HistoryModel::Lists | HistoryModel::Registers => true,
+                HistoryModel::Workload(workload) => workload.needs_failed(options.promises),
+                HistoryModel::Objects(_) => false,
+            };
             operations.retain(|operation| judges_failed || !operation.has_failed);
             model = Some(subject.model);
         }
@@ -295,7 +301,8 @@ impl Recording {
         if !options.asks_for_real_time() && matches!(model, Some(HistoryModel::Lists | HistoryModel::Registers)) {
             remarks.retain(|remark| remark.about != "order" || remark.concerns == Concerns::Any);
         }
-        Ok(Self { failed, model, question: options.question, operations, shape, initial, remarks, readings })
+        let Options { question, promises, .. } = *options;
+        Ok(Self { failed, model, question, promises, operations, shape, initial, remarks, readings })
     }
 
     /// Whether the history is what is asked; `None` if a limit was reached, or if the strongest level is asked for.
@@ -318,7 +325,9 @@ impl Recording {
         let Self { operations, initial, .. } = self;
         Ok(match (self.model, self.question) {
             (None, _) | (_, Some(Question::Strongest)) => None,
-            (Some(HistoryModel::Workload(workload)), _) => Some(workload.check_from(initial, operations)?),
+            (Some(HistoryModel::Workload(workload)), _) => {
+                Some(workload.check_with(self.promises, initial, operations)?)
+            }
             (Some(HistoryModel::Objects(ObjectModel::Register)), Some(Question::Keeps(promise))) => {
                 checker::check_consistency_from(initial, promise, operations)?
             }

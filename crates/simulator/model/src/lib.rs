@@ -5,6 +5,7 @@ extern crate self as seedstorm;
 
 pub mod anomaly;
 pub mod conflict;
+pub mod episode;
 mod evidence;
 pub mod explain;
 pub mod failure;

@@ -6,8 +6,9 @@ use crate::conflict::Access;
 use crate::fault::draw::Placement;
 use crate::process::Process;
 use seedstorm_base::ids::{ClientId, NodeId, OpId};
-use seedstorm_base::rng::RandomSource;
+use seedstorm_base::rng::{RandomSource, Stream};
 use seedstorm_base::time::Span;
+use seedstorm_history::operations::Answer;
 use seedstorm_history::{HistoryOp, Value};
 
 /// Number of operations per client that a healed core must answer.
@@ -90,6 +91,19 @@ pub trait Workload<P: Process>: Sized {
     /// operations with several requests.
     fn on_reply(&mut self, _id: OpId, _op: &P::Op, reply: P::Reply) -> Step<P::Op, P::Reply> {
         Step::Judge(reply)
+    }
+
+    /// An operation has succeeded. Returns the one that its client must invoke next, and how long it waits before that.
+    /// The client holds a lock in that time.
+    #[doc(hidden)]
+    fn release_after(&self, _op: &P::Op, _rng: &mut dyn FnMut() -> Stream) -> Option<(Span, P::Op)> {
+        None
+    }
+
+    /// The outcome of an operation that a node has [invoked](crate::process::Io::invoke) itself.
+    #[doc(hidden)]
+    fn answer_to_node(_reply: &P::Reply) -> Answer {
+        Answer::Ok
     }
 
     /// Whether clients end as in Jepsen: the heal does not interrupt their operations, and [final

@@ -87,6 +87,7 @@ fn effect(fault: &Fault, who: &str, links: &str) -> (String, bool) {
         }
         Fault::Membership {} => format!("a change of membership begins to remove {who}"),
         Fault::Operator { command } => format!("command {} of the operator runs for {who}", command + 1),
+        Fault::PauseHolder {} => "pause of the client that holds the lock".to_owned(),
         Fault::Start {} => format!("first start of {who}"),
         Fault::Retire {} => format!("{who} stops permanently"),
     };
@@ -98,6 +99,7 @@ pub(crate) fn harm(fault: &Fault, stops_nodes: bool) -> Harm {
         _ if stops_nodes => Harm::Breaks,
         Fault::Request(_) | Fault::KillChild {} | Fault::Reset { .. } | Fault::Retire {} => Harm::Breaks,
         Fault::Pause { .. }
+        | Fault::PauseHolder {}
         | Fault::Preempt { .. }
         | Fault::Slow { .. }
         | Fault::Partition { .. }

@@ -6,6 +6,7 @@
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Time;
 use seedstorm_model::anomaly::Anomaly;
+use seedstorm_model::episode::Episode;
 use seedstorm_model::process::capture::Survival;
 
 use crate::blame::Suspect;
@@ -49,6 +50,9 @@ impl Comparison<'_> {
         let account = self.run.account;
         if let Some(conflict) = &self.conflict {
             return Some((conflict.period(), account.server_of(&conflict.steps().next()?.id)));
+        }
+        if let Some(episode) = Episode::of(&self.violation.evidence) {
+            return Some((episode.period, account.server_of(episode.operations.first()?)));
         }
         let anomaly = Anomaly::of(&self.violation.evidence)?;
         let first = anomaly.operations.iter().min_by_key(|run| run.sent)?;

@@ -13,6 +13,7 @@ mod surroundings;
 use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::Time;
 use seedstorm_model::anomaly::Anomaly;
+use seedstorm_model::episode::Episode;
 
 use crate::blame::{AFTERMATH, distance};
 use crate::comparison::Comparison;
@@ -77,6 +78,8 @@ impl Comparison<'_> {
             selection.focus_on(conflict, &concurrent_faults);
         } else if let Some(anomaly) = Anomaly::of(&self.violation.evidence) {
             concurrent_faults = selection.faults_during(anomaly.period(), anomaly.first_step(), anomaly.period()[0]);
+        } else if let Some(Episode { period, first_step, .. }) = Episode::of(&self.violation.evidence) {
+            concurrent_faults = selection.faults_during(period, first_step, period[0]);
         }
         (story.lines, story.logged) = (selection.in_order(), selection.logged);
         story.concurrent_faults = concurrent_faults;

@@ -46,6 +46,10 @@ pub struct Survey {
     pub supports_keep_alive: bool,
     /// What is known about the transactions of a database.
     pub transactions: Option<TransactionSurvey>,
+    /// Whether the clients share one queue, lock or counter. They then read nothing back from single servers.
+    pub has_one_object: bool,
+    /// Whether that is a lock.
+    pub has_lock: bool,
 }
 
 /// What a transaction on each server of a database has shown.
@@ -256,6 +260,15 @@ pub struct Rehearsal {
     /// As in the first [`Survey`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub transactions: Option<TransactionSurvey>,
+    /// As in the first [`Survey`].
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_one_object: bool,
+    /// As in the first [`Survey`].
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_lock: bool,
+    /// Whether all servers may lose power together.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub may_lose_power: bool,
 }
 
 impl Rehearsal {
@@ -269,6 +282,7 @@ impl Rehearsal {
         rehearsal.copies.clone_from(&survey.copies);
         rehearsal.chooses_server = survey.chooses_server;
         rehearsal.transactions.clone_from(&survey.transactions);
+        (rehearsal.has_one_object, rehearsal.has_lock) = (survey.has_one_object, survey.has_lock);
         rehearsal.first_readers.clone_from(&survey.readers);
         rehearsal.add(survey);
         rehearsal

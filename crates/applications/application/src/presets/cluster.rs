@@ -10,6 +10,8 @@
 
 mod aimed;
 mod catch_up;
+mod holder;
+pub(crate) mod late_power;
 mod machines;
 mod mixtures;
 mod operator;
@@ -124,7 +126,8 @@ fn mixture_of(mixtures: &Mixtures, scenario: &Scenario, seed: Seed) -> Result<Mi
     let servers = application.shared_settings().server_nodes(&application.layout);
     let may_cut_each = servers.into_iter().all(|node| is_exposed(application.service(node), "partition"));
     let may_aim = may_cut_each && (mixture != Mixture::CatchUp || !catch_up::followers(&application).is_empty());
-    let is_aimed = !RANDOM.contains(&mixture) && !matches!(mixture, Mixture::Rehearsed(_) | Mixture::Dense);
+    let is_aimed = !RANDOM.contains(&mixture)
+        && !matches!(mixture, Mixture::Rehearsed(_) | Mixture::Dense | Mixture::LatePower | Mixture::PauseHolder);
     Ok(if is_aimed && !may_aim { RANDOM[seed.0 as usize % RANDOM.len()] } else { mixture })
 }
 
@@ -133,6 +136,16 @@ fn jitter(servers: &[&Service], groups: &[&String], seed: Seed) -> Option<(Strin
     let is_busy = seed.0 > 0 && RngKey::new(seed).fold_in_str("busy machine").stream().below(JITTER_EVERY) == 0;
     let is_allowed = servers.iter().all(|server| is_exposed(server, "jitter")) && !groups.is_empty();
     (is_busy && is_allowed).then(|| ("jitter".to_owned(), json!({ "who": { "group": groups } })))
+}
+
+/// The jumps of the servers' clocks, if the scenario asks for them.
+fn clock_jumps(application: &Application) -> Map<String, Value> {
+    let mut kinds = Map::new();
+    if application.shared_settings().clock_jumps {
+        kinds.insert("jump".to_owned(), json!({ "every": "1s", "by": ["1s", "10s"], "per": "node" }));
+        aim(&mut kinds, application);
+    }
+    kinds
 }
 
 /// Replaces the level `cluster` with the faults of this seed. Returns whether the scenario has changed.
@@ -156,6 +169,7 @@ pub fn narrow(scenario: &mut Scenario, seed: Seed) -> Result<bool, ScenarioError
         }
         _ => add_mixture(scenario, (&mixtures, mixture), seed)?,
     }
+    stored::edit(&mut scenario.params, |settings| settings.clock_jumps = false)?;
     Ok(true)
 }
 
@@ -212,6 +226,7 @@ fn add_mixture(
     // Anchors need a further run without faults, which never reaches the code that recovers.
     kinds.insert("anchored".to_owned(), "0%".into());
     kinds.extend(jitter(&servers, &groups, seed));
+    kinds.extend(clock_jumps(&application));
     let Value::Object(stated) = json::to_value(&scenario.faults) else { return Ok(()) };
     kinds.retain(|kind, _| !stated.contains_key(kind));
     let rehearsal = &application.shared_settings().rehearsal;
@@ -222,19 +237,33 @@ fn add_mixture(
     }
     kinds.extend(stated);
     scenario.faults = parse_settings(&Value::Object(kinds), "faults")?;
-    aimed::add(scenario, &application, mixture, seed)?;
-    if mixture == Mixture::CatchUp {
-        catch_up::add(scenario, &application, seed)?;
-    }
-    match mixture {
-        Mixture::Isolate => add_rehearsed_cut(scenario, &application)?,
-        _ => operator::add(scenario, &application, seed)?,
-    }
-    if mixture.is_storm() && rehearsal.is_some() {
-        storm::add_disk_error(scenario, &application, seed)?;
-    }
+    add_timeline(scenario, &application, mixture, seed)?;
     if mixtures.has_cold_starts(seed) && is_allowed(COLD_START) && !is_allowed("power") {
         add_cold_starts(scenario, &application, seed)?;
+    }
+    Ok(())
+}
+
+/// Adds the faults of a mixture that are not random.
+fn add_timeline(
+    scenario: &mut Scenario,
+    application: &Application,
+    mixture: Mixture,
+    seed: Seed,
+) -> Result<(), ScenarioError> {
+    aimed::add(scenario, application, mixture, seed)?;
+    match mixture {
+        Mixture::CatchUp => catch_up::add(scenario, application, seed)?,
+        Mixture::LatePower => late_power::add(scenario, application)?,
+        _ => {}
+    }
+    holder::add(scenario, application, mixture, seed)?;
+    match mixture {
+        Mixture::Isolate => add_rehearsed_cut(scenario, application)?,
+        _ => operator::add(scenario, application, seed)?,
+    }
+    if mixture.is_storm() && application.shared_settings().rehearsal.is_some() {
+        storm::add_disk_error(scenario, application, seed)?;
     }
     Ok(())
 }
@@ -255,6 +284,9 @@ pub fn check(scenario: &Scenario, application: &Application) -> Result<(), Scena
         let message = "the fault `operator` needs its command in the list under the setting `operator`; the first is 0";
         return Err(ScenarioError::new("faults.timeline", message));
     }
+    if faults.includes(FaultKind::PauseHolder) && scenario.workload.get("kind").is_none_or(|kind| kind != "lock") {
+        return Err(ScenarioError::new("faults.timeline", "the fault `pause_holder` needs the workload `kind: lock`"));
+    }
     if faults.targets_role() && !settings.has_clients(&application.layout) {
         let message = r#"only the servers of a store with clients have roles; use {"fact": …} with a line of a log"#;
         return Err(ScenarioError::new("faults", message));
@@ -264,7 +296,14 @@ pub fn check(scenario: &Scenario, application: &Application) -> Result<(), Scena
 
 /// Corrects the random partitions of a store, unless its scenario has a timeline of the user.
 pub fn correct_partitions(plan: &mut FaultPlan, scenario: &Scenario, application: &Application) {
-    let ids = [REHEARSED_CUT, COLD_STARTS, operator::OPERATOR, storm::DISK_ERROR];
+    let ids = [
+        REHEARSED_CUT,
+        COLD_STARTS,
+        operator::OPERATOR,
+        storm::DISK_ERROR,
+        late_power::LATE_POWER,
+        holder::PAUSE_HOLDER,
+    ];
     let is_own =
         |entry: &FaultEntry| ids.iter().chain(&aimed::IDS).chain(&catch_up::IDS).any(|id| entry.id.starts_with(id));
     if !scenario.faults.timeline.iter().all(is_own) {

@@ -69,6 +69,7 @@ impl Default for Settings {
             membership: None,
             operator: Vec::new(),
             local_get: false,
+            clock_jumps: false,
             restart_failed: None,
             rehearse: None,
             rehearsal: None,

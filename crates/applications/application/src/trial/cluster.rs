@@ -21,6 +21,7 @@ use crate::cluster::{
     Sample, Step, StepKind, StepReport, Survey,
 };
 use crate::lifecycle::FAILOVER;
+use crate::presets::cluster::late_power;
 use crate::presets::cluster::rehearsed::{self, DELAY, Trouble};
 use crate::presets::is_exposed;
 use crate::settings::{Change, Failover};
@@ -69,6 +70,7 @@ pub(super) fn rehearse(
         Rehearser { runner, application, scenario, known, surveys: vec![first], observations: Vec::new() };
     let servers = settings.server_nodes(&application.layout).into_iter().map(|node| application.service(node));
     let servers: Vec<&Service> = servers.collect();
+    rehearser.known.may_lose_power = late_power::is_allowed(application);
     // Clients that take a refusal for an acknowledgement would wait long for its write in each cut.
     rehearser.check_acknowledgements()?;
     let mut runs = rehearser.run_each(&servers, settings.failover)?;
@@ -77,7 +79,8 @@ pub(super) fn rehearse(
     rehearser.judge(&mut runs, &first_answers)?;
     let leader = rehearser.find_leader(&servers);
     let Rehearsal { load, refusal_of_large_value, transactions, fails_without_faults, .. } = &rehearser.known;
-    if load.is_some() && refusal_of_large_value.is_none() && transactions.is_none() && !fails_without_faults {
+    let has_values = transactions.is_none() && !rehearser.known.has_one_object;
+    if load.is_some() && refusal_of_large_value.is_none() && has_values && !fails_without_faults {
         servers.first().map_or(Ok(()), |server| rehearser.try_larger_value(server))?;
     }
     if settings.membership.is_some() && !rehearser.known.fails_without_faults {
@@ -96,6 +99,7 @@ fn harm(outcome: &Outcome, step: &StepReport, has_absent: bool) -> Option<Harm> 
     match outcome.failure() {
         Some(failure) if failure.property == FAILOVER => None,
         _ if step.has_lost_writes => Some(Harm::LostWrite),
+        Some(failure) if failure.property == "durable" => Some(Harm::LostWrite),
         Some(failure) if failure.property == "convergence" => Some(Harm::NoRecovery),
         Some(failure) if failure.kind == FailureKind::Safety && failure.evidence.nodes.is_empty() => {
             Some(Harm::WrongResult)
@@ -299,8 +303,8 @@ impl<'a> Rehearser<'a> {
         }
         let others = servers.iter().filter(|other| other.node != server.node && !other.settings.names_rejoin());
         let limit = SHORTEST_CUT + self.known.failover_time().unwrap_or_default();
-        if self.known.chooses_server {
-            // Such a driver cannot ask one server whether it has founded a store.
+        if self.known.chooses_server || self.known.has_one_object {
+            // Such clients cannot ask one server whether it has founded a store.
             self.known.founders = others.map(|other| other.name.clone()).collect();
         } else {
             steps.extend(others.map(|other| step(StepKind::Wipe, other, limit)));

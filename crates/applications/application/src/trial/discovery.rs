@@ -25,6 +25,7 @@ use crate::cluster::{Rehearsal, Survey};
 use crate::event::ProgramEnd;
 use crate::large_suite::{self, LargeSuite};
 use crate::lifecycle::{TrafficReport, TrialReport};
+use crate::presets::cluster::rehearsed;
 use crate::roles::{may_name_server, role_after_success};
 use crate::settings::{Driver, FaultLevel, When};
 use crate::spec::{Application, Role, Service};
@@ -215,7 +216,7 @@ impl Discovery {
 fn without_faults(scenario: &Scenario) -> Result<Scenario, ScenarioError> {
     let mut calm = Scenario {
         faults: Faults::default(),
-        workload: Map::new(),
+        workload: rehearsed::without_clients(scenario)?,
         clock: Default::default(),
         run_for: Span(1),
         boot: None,
@@ -237,7 +238,7 @@ fn without_faults(scenario: &Scenario) -> Result<Scenario, ScenarioError> {
     stored::edit(&mut calm.params, |settings| (settings.quiet_after, settings.rehearsal) = (None, None))?;
     stored::edit(&mut calm.params, |settings| settings.measure = settings.measure.take().map(|_| Box::default()))?;
     stored::edit(&mut calm.params, |settings| (settings.rehearsing, settings.paced_restarts) = (None, None))?;
-    stored::edit(&mut calm.params, |settings| settings.restart_failed = None)?;
+    stored::edit(&mut calm.params, |settings| (settings.restart_failed, settings.clock_jumps) = (None, false))?;
     Ok(calm)
 }
 

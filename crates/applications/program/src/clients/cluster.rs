@@ -27,6 +27,9 @@
 //!    If the clients can read the *local copy* of each server, they then compare those.
 //! 6. Some runs end with one more cut and a probe, because a follower that never rejoins shows only when it is needed.
 //!
+//! A queue, a lock or a counter has no keys to write and read back. Its probe is an operation on that [`object`], and is
+//! a part of the history.
+//!
 //! A driver may ignore the server that it is offered. A response then says something about a server only if its call
 //! went there and nowhere else. The checks of single servers are left out, and the clients are cut off from a server
 //! whenever the time without it is measured.
@@ -35,6 +38,7 @@ pub(crate) mod adapter;
 mod copies;
 #[cfg(test)]
 mod fake;
+mod object;
 mod operation;
 mod probe;
 mod rehearsal;
@@ -67,6 +71,7 @@ use crate::clients::{Attempt, Client, Progress};
 use crate::facts::fact::Fact;
 use crate::server::Server;
 use adapter::Adapter;
+use object::SharedObject;
 use operation::Operation;
 use probe::Writes;
 use rehearsal::DuringCut;
@@ -79,6 +84,9 @@ use tasks::{Draws, Task};
 const NEXT_LATE_READ: Span = Span::secs(6);
 /// For how long after the time for the recovery it waits for a read that has to ask all servers again.
 const LAST_SEARCH: Span = Span::secs(30);
+
+/// For how long after the faults the connections are left alone, so that a holder can release its lock.
+const FOR_RELEASE: Span = Span::ms(500);
 
 /// The clients of a store on one node.
 pub(crate) struct StoreClients {
@@ -93,6 +101,8 @@ pub(crate) struct StoreClients {
     task: Option<Task<'static, ()>>,
     /// The comparison of the copies. No later order replaces it, because the run waits for its result.
     comparison: Option<Task<'static, ()>>,
+    /// The probes of an object. No order replaces them, because a probe must release the lock that it gets.
+    prober: Option<Task<'static, ()>>,
     /// How far the store has recovered, and what the lifecycle knows about that.
     recovery: Rc<RefCell<Recovery>>,
     reported: Recovery,
@@ -116,14 +126,23 @@ async fn follow_recovery(requester: &Requester<'_>, recovery: &RefCell<Recovery>
     };
     let show_answers = async {
         loop {
-            wait_for("a write that can be read back", &places);
+            wait_for(store.workload.object().map_or("a write that can be read back", SharedObject::service), &places);
             store.clock.sleep(Span::secs(1)).await;
         }
     };
-    let service: Task<'_, _> = Box::pin(requester.await_service(&places, writes));
+    let object = store.workload.object();
+    let service: Task<'_, _> = Box::pin(async {
+        if object.is_some() {
+            store.clock.sleep(FOR_RELEASE).await;
+            store.adapter.reconnect();
+        }
+        requester.await_service(&places, writes).await
+    });
     let (writer, _) = tasks::first([service, Box::pin(show_answers)]).await;
     // A proxy needs a moment to notice that the faults have stopped, so the connections since then may be outdated too.
-    store.adapter.reconnect();
+    if object.is_none() {
+        store.adapter.reconnect();
+    }
     store.last_writer.set(Some(writer));
     recovery.borrow_mut().writer = Some(store.node(writer));
     if let Some(key) = writes.applied_key().filter(|_| store.known.get().is_some_and(|known| known.all_read)) {
@@ -134,6 +153,11 @@ async fn follow_recovery(requester: &Requester<'_>, recovery: &RefCell<Recovery>
         requester.await_readers(places.clone(), key, on_round).await;
     }
     recovery.borrow_mut().awaited = None;
+    if let Some(object) = object
+        && let Err(what) = object.end(store).await
+    {
+        wait_for(&what, &places);
+    }
 }
 
 /// Reports the result of a probe, and the fact that it shows if it `is_counted`.
@@ -149,9 +173,9 @@ impl StoreClients {
     /// `recorded` is what the rehearsal has shown, if there was one.
     pub(crate) fn new(setup: Setup, adapter: Box<dyn Adapter>, params: &Params, recorded: Option<Rehearsal>) -> Self {
         let store = Rc::new(Store::new(setup, adapter, workload::of(params)));
-        let (during_cut, task, comparison, recovery, reported, open, progress) = Default::default();
-        let is_durable = params.promise.is_some() || params.transactions.is_some();
-        Self { store, recorded, is_durable, during_cut, task, comparison, recovery, reported, open, progress }
+        let (during_cut, task, comparison, prober, recovery, reported, open, progress) = Default::default();
+        let is_durable = !params.promise.is_empty() || params.transactions.is_some();
+        Self { store, recorded, is_durable, during_cut, task, comparison, prober, recovery, reported, open, progress }
     }
 
     /// Begins an operation, and abandons an earlier one of the same client.
@@ -218,7 +242,9 @@ impl StoreClients {
                 }));
             }
             StoreOrder::Recover(within) => {
-                self.store.adapter.reconnect();
+                if self.store.workload.object().is_none() {
+                    self.store.adapter.reconnect();
+                }
                 let recovery = Rc::clone(&self.recovery);
                 self.start(random, async move |requester| {
                     requester.store.ending.deadline.set(Some(requester.store.now() + within.0));
@@ -233,7 +259,8 @@ impl StoreClients {
         let Store { ending, clock, .. } = &*self.store;
         let has_next_read = ending.last_late_read.get().is_some_and(|at| !clock.has_come(at + NEXT_LATE_READ.0));
         let is_in_time = || ending.deadline.get().is_none_or(|at| !clock.has_come(at + LAST_SEARCH.0));
-        self.recovery.borrow_mut().is_reading = has_next_read || !ending.waiting.borrow().is_empty() && is_in_time();
+        self.recovery.borrow_mut().is_reading =
+            has_next_read || ending.is_draining.get() || !ending.waiting.borrow().is_empty() && is_in_time();
         if self.reported != *self.recovery.borrow() {
             self.reported = self.recovery.borrow().clone();
             self.store.report(StoreEvent::Recovery(self.reported.clone()));
@@ -244,7 +271,7 @@ impl StoreClients {
     fn poll(&mut self, now: u64, records: &mut Records) {
         let context = &mut Context::from_waker(Waker::noop());
         self.store.clock.now.set(now);
-        for slot in [&mut self.task, &mut self.comparison] {
+        for slot in [&mut self.task, &mut self.comparison, &mut self.prober] {
             slot.take_if(|task| task.as_mut().poll(context).is_ready());
         }
         self.open.retain(|_, (id, work)| {
@@ -264,6 +291,7 @@ impl StoreClients {
         }
         self.store.adapter.end_turn(&self.store.clock);
         self.progress.facts.extend(self.store.adapter.take_facts().into_iter().chain(self.store.reports.take()));
+        self.progress.probes.extend(self.store.probes.take());
         self.progress.wakes_at = self.store.clock.wakes_at.take();
     }
 }
@@ -273,6 +301,7 @@ impl Client for StoreClients {
         match order {
             Order::Start => {
                 let recorded = self.recorded.take();
+                self.prober = Some(self.task_for(random.clone(), async |requester| requester.probe_on_demand().await));
                 self.start(random, async move |requester| {
                     let result = requester.warm_up(recorded).await;
                     requester.store.reports.borrow_mut().push(Event::WarmedUp(result).into());
@@ -300,6 +329,10 @@ impl Client for StoreClients {
 
     fn after_programs(&mut self, machine: &mut Server) {
         self.store.adapter.use_machine(machine);
+    }
+
+    fn pause(&mut self, client: ClientId) -> bool {
+        self.store.adapter.pause(client)
     }
 
     /// The evidence of a failed recovery has the last answer of each server.

@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use seedstorm_application::cluster::{FOLLOWERS, LEADER};
 use seedstorm_application::settings::StoreRequests;
-use seedstorm_application::settings::{Change, ClientKind, MembershipCommands, Servers, Settings, Sql};
+use seedstorm_application::settings::{Change, ClientKind, FaultLevel, MembershipCommands, Servers, Settings, Sql};
 use seedstorm_application::spec::{Application, CLIENT_GROUP, GROUPS, Naming, PROTOCOL, Role, SERVER_GROUP, StartUp};
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::rng::RandomSource;
@@ -21,7 +21,10 @@ use seedstorm_model::property::ClusterView;
 use seedstorm_model::protocol::{HealedTiming, OwnFact, ParamError, Protocol, Setup};
 use seedstorm_model::workload::Scripted;
 use seedstorm_operations::Isolation;
-use seedstorm_operations::{Durable, Judgement, Linearizable, Params, Promise, Requests, ValidHistory};
+use seedstorm_operations::{
+    CounterBounds, Durable, ExactlyOnce, Exclusive, Fenced, Judgement, Linearizable, NoInventedMessages, Ordered,
+    Params, Positions, Promise, Requests, ValidHistory,
+};
 
 use crate::clients::script::Script;
 use crate::engine::check::{ElectionSafety, LogMatching, MonotoneTerms};
@@ -59,6 +62,13 @@ impl Protocol for AnyProgram {
         Durable,
         PromisedFailover,
         Isolation,
+        NoInventedMessages,
+        ExactlyOnce,
+        Ordered,
+        Positions,
+        Exclusive,
+        Fenced,
+        CounterBounds,
     );
     type Workload = Requests;
     type Params = Settings;
@@ -82,6 +92,7 @@ impl Protocol for AnyProgram {
         "membership",
         "operator",
         "local_get",
+        "clock_jumps",
         "restart_failed",
         "rehearse",
         "rehearsal",
@@ -117,7 +128,9 @@ impl Protocol for AnyProgram {
         let Settings { sql, client, .. } = &*config.settings;
         let is_unused = *sql != Sql::default() && !matches!(client, ClientKind::Postgres | ClientKind::Mariadb);
         let doubt = || ParamError::new("sql", "has no effect: only the postgres and mariadb clients use it");
-        is_unused.then(doubt).into_iter().collect()
+        let lacks_level = config.settings.clock_jumps && config.settings.fault_level != Some(FaultLevel::Cluster);
+        let of_jumps = || ParamError::new("clock_jumps", r#"has no effect: only the fault level "cluster" uses it"#);
+        is_unused.then(doubt).into_iter().chain(lacks_level.then(of_jumps)).collect()
     }
 
     fn voters(_: &Node) -> Option<Voters> {
@@ -185,13 +198,9 @@ impl Protocol for AnyProgram {
             let message = r#"a failover cannot be rehearsed with custom operations; remove "rehearse" under params"#;
             return Err(ParamError::new("operations", message));
         }
-        if workload.clients > 0 && workload.transactions.is_some() != config.settings.sql_client().is_some() {
-            let message =
-                r#"this setting and the client "transactions" need each other; `cluster --sql --print` writes both"#;
-            return Err(ParamError::new("transactions", message));
-        }
+        check_client(config, workload)?;
         config.workload = Rc::new(workload.clone());
-        if workload.promise == Some(Promise::Durable) && config.settings.tests_store() {
+        if workload.promise.has(Promise::Durable) && workload.kind.object().is_none() && config.settings.tests_store() {
             let chooses_server = config.settings.rehearsal.as_ref().is_some_and(|it| it.chooses_server);
             config.judgement = config.judgement.clone().with_reads_of_any_server(!chooses_server);
         }
@@ -232,6 +241,31 @@ impl Protocol for AnyProgram {
         let of_store = config.settings.rehearsal.as_ref().map_or(Span::ZERO, |rehearsal| rehearsal.recovery_time());
         seedstorm_search::branch::recovery_bound(healed.run_for).max(of_store)
     }
+}
+
+/// Checks that the client has the operations of the workload.
+fn check_client(Config { settings, layout, .. }: &Config, workload: &Params) -> Result<(), ParamError> {
+    let has_driver = matches!(settings.client, ClientKind::Program(_)) && settings.tests_store();
+    let has_transactions = workload.transactions.is_some();
+    if workload.clients > 0 && has_transactions != settings.sql_client().is_some() && !has_driver {
+        let message = r#"this setting needs a client program in the test of a store, or the client "transactions", which needs it too; `cluster --print` writes both"#;
+        return Err(ParamError::new("transactions", message));
+    }
+    if settings.local_get && (has_transactions || workload.kind.object().is_some()) {
+        return Err(ParamError::new("kind", r#""local_get" needs the key-value workload; remove it under params"#));
+    }
+    if workload.kind.object().is_none() {
+        return Ok(());
+    }
+    if !has_driver {
+        let message =
+            r#"this needs "client": { "program": "…" } and "rehearse": true; `cluster --workload --print` writes both"#;
+        return Err(ParamError::new("kind", message));
+    }
+    if layout.groups()[CLIENT_GROUP].members.len() > 1 {
+        return Err(ParamError::new("kind", r#"all its clients share one node; write "client": 1 under "nodes""#));
+    }
+    Ok(())
 }
 
 /// Checks the settings of the clients of a store.

@@ -69,7 +69,7 @@ const fn name_of(event: &StoreEvent) -> &'static str {
         | StoreEvent::WroteLarger(_)
         | StoreEvent::CutOffHangs
         | StoreEvent::Rehearsed { .. } => "Rehearsal",
-        StoreEvent::Recovery(_) | StoreEvent::Avoided(_) => "Recovery",
+        StoreEvent::Recovery(_) | StoreEvent::Avoided(_) | StoreEvent::StillDelivers => "Recovery",
         StoreEvent::Unrecognised { .. } => "UnrecognisedAnswer",
         StoreEvent::Lacks(_) => "LacksWrite",
         StoreEvent::Acknowledged(_) => "Acknowledged",

@@ -25,7 +25,7 @@ use crate::clients::cluster::adapter::Adapter;
 use crate::clients::cluster::{Setup, StoreClients};
 use crate::clients::programs::ClientPrograms;
 use crate::clients::records::Records;
-use crate::clients::{Client, Progress};
+use crate::clients::{Client, ProbeStep, Progress};
 use crate::launch::placeholders::Placement;
 use crate::launch::program::Program;
 use crate::launch::programs;
@@ -53,7 +53,7 @@ pub(super) fn boot(disk: &Files, io: &mut Io<'_, Node>) -> Role {
     match (&settings.client, program) {
         (ClientKind::Program(command), Some(program)) if settings.tests_store() => {
             let mail = Rc::new(Mail::default());
-            let driver = Driver::new(command, servers, Secrets::of(settings), workload.clients, Rc::clone(&mail));
+            let driver = Driver::new(command, servers, Secrets::of(settings), workload, Rc::clone(&mail));
             let clients = Box::new(store(Box::new(driver)));
             Role::Clients(Platform::Shared(Box::new(shared_machine(program, disk, io)), mail), clients)
         }
@@ -240,6 +240,12 @@ impl Node {
 
 fn pass_on(progress: Progress, records: &mut Records, io: &mut Io<'_, Node>) {
     progress.facts.into_iter().for_each(|fact| fact.report(io));
+    for step in progress.probes {
+        match step {
+            ProbeStep::Invoked(id, op) => io.invoke(id, op),
+            ProbeStep::Returned(id, reply) => io.returned(id, reply),
+        }
+    }
     reply(progress.replies, records, io);
 }
 

@@ -22,6 +22,8 @@ pub(crate) enum SessionOrder {
     /// address of this port of a node.
     Tell(u32, Value, (NodeId, u16)),
     Stop(u32),
+    /// Sends it `SIGSTOP`, or else `SIGCONT`.
+    Pause(u32, bool),
     /// Breaks the connections of all processes.
     Disconnect,
 }
@@ -68,6 +70,11 @@ impl Server {
                 SessionOrder::Disconnect => {
                     let peers = (0..self.sockets().nodes()).map(NodeId).collect();
                     self.sockets().reset(&peers, false, Ratio::ALWAYS, 0);
+                }
+                SessionOrder::Pause(process, is_paused) => {
+                    if let Some((talker, _)) = self.state.sessions.get(&process) {
+                        self.machine.pause_session(talker.talk, is_paused);
+                    }
                 }
                 SessionOrder::Stop(process) => {
                     self.state.sessions.remove(&process).into_iter().for_each(|it| it.0.stop(self));

@@ -313,7 +313,11 @@ fn describe_target(entry: &FaultEntry) -> String {
             format!("{id} on {}", pairs.join(" "))
         }
         (None, Target::Nodes(nodes)) => {
-            let inside = if kind.is_deferred() && !matches!(kind, Fault::SyncFail {}) { " mid-event" } else { "" };
+            let inside = if kind.is_deferred() && !matches!(kind, Fault::SyncFail {} | Fault::PauseHolder {}) {
+                " mid-event"
+            } else {
+                ""
+            };
             let names: Vec<String> = nodes.iter().map(|node| node.to_string()).collect();
             format!("{id} of {}{inside}", names.join(" "))
         }

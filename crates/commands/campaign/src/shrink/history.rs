@@ -8,9 +8,11 @@ use std::sync::Arc;
 
 use seedstorm_base::ids::{ClientId, OpId};
 use seedstorm_base::time::{Span, Time};
+use seedstorm_history::operations::FIRST_PROBE;
 use seedstorm_history::{Event, Kind, Value};
 use seedstorm_kernel::sim::Failure;
 use seedstorm_model::anomaly::Anomaly;
+use seedstorm_model::episode::Episode;
 
 /// An operation that takes this long delays the next one of its client noticeably.
 const SLOW: Span = Span::ms(100);
@@ -60,7 +62,7 @@ fn keys_of(event: &Event) -> Vec<Value> {
 pub(super) fn read(events: &[Event], clients: u32, omit: &[OpId]) -> Option<Vec<Sent>> {
     let omit: BTreeSet<OpId> = omit.iter().copied().collect();
     let (mut sent, mut latest) = (Vec::<Sent>::new(), BTreeMap::<ClientId, usize>::new());
-    for event in events {
+    for event in events.iter().filter(|event| event.process.number() < Some(FIRST_PROBE.into())) {
         // After an unknown outcome, a client adds the number of clients to the number of its process.
         let client = ClientId(u32::try_from(event.process.number()?).ok()?.checked_rem(clients)?);
         let at = Time(event.time?.try_into().ok()?);
@@ -82,6 +84,8 @@ pub(super) fn named(sent: &[Sent], failure: &Failure) -> Vec<usize> {
     let is_separator = |char: char| !char.is_alphanumeric() && char != '#';
     let transactions = Anomaly::of(&failure.evidence).map(|anomaly| anomaly.operations).unwrap_or_default();
     let words = failure.evidence.details().flat_map(|(_, text)| text.split(is_separator));
+    let of_episode = Episode::of(&failure.evidence).map(|episode| episode.operations).unwrap_or_default();
+    let words = words.chain(of_episode.iter().map(String::as_str));
     let words: BTreeSet<&str> = words.chain(transactions.iter().map(|run| run.id.as_str())).collect();
     (0..sent.len()).filter(|&index| words.contains(sent[index].id.to_string().as_str())).collect()
 }

@@ -19,9 +19,10 @@ use crate::terminal::exit::Exit;
 use crate::terminal::units::{parse_size, wall_time};
 use judge::Judge;
 use seedstorm_base::atomic_file::parent_directory;
+use seedstorm_base::time::Span;
 
 use seedstorm_history as history;
-use seedstorm_history::checker::{FailMeaning, HistoryModel, ObjectModel, Table};
+use seedstorm_history::checker::{FailMeaning, HistoryModel, ObjectModel, Promises, Table};
 use seedstorm_history::recording::{Options, Order, Question};
 use seedstorm_history::{Format, Value};
 use seedstorm_kernel::scenario::unreadable_error;
@@ -42,8 +43,8 @@ pub(crate) struct Args {
     format: Option<FormatArg>,
     /// Model to check against: an object (register, kv, multi-register, mutex, set, queue, counter), transactions
     /// (list-append, rw-register), or a workload (bank, total-queue, unique-ids, set-full, monotonic, long-fork,
-    /// fenced-lock, broadcast, g-counter, pn-counter, bounded-counter, kafka, consensus, eventual, revisions) [default:
-    /// detected from the names of the operations]
+    /// lock, fenced-lock, broadcast, g-counter, pn-counter, bounded-counter, kafka, consensus, eventual, revisions)
+    /// [default: detected from the names of the operations]
     #[arg(long, value_name = "NAME")]
     model: Option<HistoryModel>,
     /// Check against a custom model: a JSON file that defines what each operation does to a set of registers, such as
@@ -72,6 +73,12 @@ pub(crate) struct Args {
     /// of Elle
     #[arg(long, value_name = "LEVEL")]
     level: Option<Question>,
+    /// What a queue promises, apart from losing and inventing no message; can be repeated
+    #[arg(long, value_name = "NAME", value_delimiter = ',')]
+    promise: Vec<PromiseArg>,
+    /// For how long after asking for a lock a client may rely on it, such as 2s. The events need times in nanoseconds
+    #[arg(long, value_name = "TIME", value_parser = wall_time)]
+    lease: Option<Duration>,
     /// Meaning of a failed operation [default: "observed" for logs of early Jepsen, otherwise "not-happened"]
     #[arg(long, value_name = "MEANING")]
     failed: Option<FailMeaningArg>,
@@ -113,6 +120,14 @@ enum FormatArg {
     Jsonl,
     /// A table whose header names the fields: process,type,f,value
     Csv,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum PromiseArg {
+    /// No message is delivered twice
+    ExactlyOnce,
+    /// Messages are delivered in the order of their enqueues
+    Ordered,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -215,6 +230,11 @@ impl Args {
         options.has_plain_values = self.plain_values;
         options.has_exact_types = self.exact_types;
         options.nil_is_unknown = self.nil_is_unknown;
+        options.promises = Promises {
+            exactly_once: self.promise.contains(&PromiseArg::ExactlyOnce),
+            ordered: self.promise.contains(&PromiseArg::Ordered),
+            lease: self.lease.map(|time| Span(u64::try_from(time.as_nanos()).unwrap_or(u64::MAX))),
+        };
         Ok(options)
     }
 

@@ -1,5 +1,6 @@
 //! `new`: prints a scenario to edit.
 
+use crate::options::client::WorkloadName;
 use crate::terminal::console::Console;
 use crate::terminal::error::CliError;
 use crate::terminal::exit::Exit;
@@ -16,10 +17,17 @@ pub(crate) struct Args {
     /// Protocol{built-in:, a built-in scenario to copy, such as raft/flapping, or `client` for a client of `cluster`}
     #[arg(value_name = "NAME")]
     protocol: String,
+    /// The operations of the client of `cluster`
+    #[arg(long, value_name = "NAME")]
+    workload: Option<WorkloadName>,
 }
 
 pub(crate) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
-    let word = shipped::protocol_name(&args.protocol);
+    let word = match (shipped::protocol_name(&args.protocol), args.workload) {
+        (word, None) | (word @ "client", Some(WorkloadName::KeyValue)) => word,
+        ("client", Some(workload)) => &format!("client_{}", workload.name()),
+        _ => return Err(CliError::input("--workload: this option is for `new client`")),
+    };
     let built_in = |name: &str| {
         let scenario = shipped::text(&format!("scenarios/{name}.json"));
         let scenario = scenario.map(|text| shipped::with_included_files(name, text));

@@ -15,6 +15,7 @@ use seedstorm_kernel::scenario::Reproducer;
 use seedstorm_kernel::sim::Outcome;
 use seedstorm_model::anomaly::Anomaly;
 use seedstorm_model::conflict::Conflict;
+use seedstorm_model::episode::Episode;
 use seedstorm_model::property::Evidence;
 
 use super::budget::Share;
@@ -325,5 +326,5 @@ pub(super) fn panicked_at_start(seed: Seed, panic: &CaughtPanic) -> CliError {
 
 /// Whether evidence names operations of clients, whose servers only a recording has.
 fn has_operations(evidence: &Evidence) -> bool {
-    Conflict::of(evidence).is_some() || Anomaly::of(evidence).is_some()
+    Conflict::of(evidence).is_some() || Anomaly::of(evidence).is_some() || Episode::of(evidence).is_some()
 }

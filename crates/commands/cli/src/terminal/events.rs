@@ -8,6 +8,7 @@ use seedstorm_campaign::shrink::ShrinkListener;
 use seedstorm_kernel::activity::SlowRun;
 use seedstorm_kernel::sim::FailureKind;
 use seedstorm_model::conflict::Conflict;
+use seedstorm_model::episode::Episode;
 use seedstorm_model::label::Label;
 
 use super::heartbeat;
@@ -152,6 +153,7 @@ fn failed_run(file: &str, finding: &Finding, kept: Option<&Artifacts>) -> String
     let evidence = &finding.first.evidence;
     let whole = match (Conflict::of(evidence), &evidence.values[..]) {
         (Some(conflict), _) => conflict::sentence(&conflict),
+        (None, _) if Episode::of(evidence).is_some() => evidence.kind.clone(),
         // The value is a sentence, whose meaning a label in front of it would change.
         (None, [(_, why)]) if finding.shape.fault == FailureKind::Liveness => {
             without_colours(&format!("{}: {why}", evidence.kind))

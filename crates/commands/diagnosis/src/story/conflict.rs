@@ -8,6 +8,7 @@ use seedstorm_cli::report::run::conflict;
 use seedstorm_cli::report::run::excerpt::format_instant;
 use seedstorm_cli::report::terminal::plural;
 use seedstorm_model::conflict::{Conflict, Reason};
+use seedstorm_model::episode::Episode;
 use seedstorm_model::label::Label;
 use seedstorm_model::property::Evidence;
 
@@ -47,6 +48,16 @@ impl Telling<'_> {
         answer.messages = conflict::rows(found, evidence, &servers);
         let place = Label::Wrong.position_in(&answer.messages).map_or(answer.messages.len(), |it| it + 1);
         self.add_faults(found.first_step(), place, answer);
+    }
+
+    /// Adds the servers of the operations in the first rows of an answer, and the faults at their time.
+    pub(super) fn add_episode(&self, episode: &Episode, answer: &mut Answer) {
+        for (id, (_, text)) in episode.operations.iter().zip(&mut answer.messages) {
+            if let Some(server) = self.diagnosis.failing.server_of(id) {
+                *text += &format!(", on {}", self.names.of(server));
+            }
+        }
+        self.add_faults(episode.first_step, answer.messages.len(), answer);
     }
 
     /// Adds the leaders of a store `until` some time, if any are known. That at the `write` is always shown.

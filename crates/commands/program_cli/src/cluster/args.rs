@@ -3,6 +3,8 @@
 use std::path::PathBuf;
 
 use seedstorm_application::settings::Failover;
+use seedstorm_base::time::Span;
+use seedstorm_cli::options::client::WorkloadName;
 use seedstorm_cli::options::gate_options::GateOptions;
 
 /// {programs} Test a replicated store, from the start lines of its nodes
@@ -18,6 +20,9 @@ use seedstorm_cli::options::gate_options::GateOptions;
 ///
 /// With --sql, clients run transactions that read lists and append to them, in a table of their own. No committed
 /// transaction may be lost, and all must have the promised isolation level. One server is enough for that.
+///
+/// With --workload, your program uses a queue, a lock, a counter or transactions in place of keys. No acknowledged
+/// message or addition may be lost, and no two clients may hold the lock at once.
 ///
 /// Lines and requests can name the variables of the terminal and of `.env`. seedstorm stores no credential that it
 /// recognises; see `seedstorm guide secrets`.
@@ -42,6 +47,9 @@ pub(crate) struct Args {
     /// with one. `seedstorm new client` prints one to fill in
     #[arg(long, value_name = "COMMAND", conflicts_with_all = ["put", "get", "sql", "isolation", "header", "password", "user", "acknowledged", "missing"])]
     pub(super) client: Option<String>,
+    /// What the program of --client uses. `seedstorm new client --workload NAME` prints its functions
+    #[arg(long, value_name = "NAME")]
+    pub(super) workload: Option<WorkloadName>,
     /// The request that sets {key} to {new} if its value is {old}. With --client, it has no text
     #[arg(long, value_name = "REQUEST", requires = "key_value", num_args = 0..=1, default_missing_value = "")]
     pub(super) cas: Option<String>,
@@ -82,10 +90,14 @@ pub(crate) struct Args {
     #[arg(long, value_name = "NAME", requires = "password")]
     pub(super) user: Option<String>,
     /// What the store promises: `linearizable`, the default, or `durable`, which allows stale reads and checks only
-    /// that no acknowledged write is lost. With --sql, it is a level of `history --level`, by default that of
-    /// --isolation; `repeatable-read` is checked as snapshot isolation
-    #[arg(long)]
-    pub(super) promise: Option<String>,
+    /// that no acknowledged write is lost. A queue can promise `exactly-once`, `ordered` or both, and a lock `fenced`.
+    /// For transactions, it is a level of `history --level`, by default that of --isolation; `repeatable-read` is
+    /// checked as snapshot isolation
+    #[arg(long, value_delimiter = ',')]
+    pub(super) promise: Vec<String>,
+    /// For how long after asking for the lock a client may rely on it, such as 2s
+    #[arg(long, value_name = "TIME")]
+    pub(super) lease: Option<Span>,
     /// The time within which the store promises to serve without any one node, such as 5s. `none` says that it does not
     /// fail over, which saves the wait for that and the warning
     #[arg(long, value_name = "TIME|none", requires = "any_client")]
@@ -104,6 +116,9 @@ pub(crate) struct Args {
     /// Start all nodes at once. By default, each waits until the one before it listens
     #[arg(long)]
     pub(super) start_together: bool,
+    /// Also let the wall clocks of the nodes jump by up to 10 s
+    #[arg(long)]
+    pub(super) clock_jumps: bool,
     /// Leave out power failures and disk errors, for a store that does not sync its files
     #[arg(long)]
     pub(super) no_power_failures: bool,
@@ -130,8 +145,12 @@ const EXAMPLES: &str = r#"Examples:
     --put './ctl --port {port} put {key} {value}' --get './ctl --port {port} get {key}' \
     --remove './ctl --port {leader} remove {port}' --add './ctl --port {port} join {leader}'
   seedstorm cluster Procfile --ports 27017,27018,27019 --client 'python3 client.py'
+  seedstorm cluster Procfile --ports 4221,4222,4223 --client 'python3 client.py' --workload queue
+  seedstorm cluster Procfile --ports 7001,7002,7003 --client 'python3 client.py' \
+    --workload lock --lease 2s
   seedstorm cluster Procfile --ports 5432,5433 --sql postgres
   seedstorm cluster Procfile --ports 3306,3307,3308 --sql mysql \
     --isolation repeatable-read --promise read-committed
 
-`seedstorm guide cluster` has a tutorial, and `seedstorm guide databases` explains --sql."#;
+`seedstorm guide cluster` has a tutorial. `seedstorm guide databases` explains --sql, and
+`seedstorm guide queues` queues and locks."#;

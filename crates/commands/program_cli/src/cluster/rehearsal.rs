@@ -113,8 +113,11 @@ pub(crate) fn notes(completed: &Scenario) -> Vec<String> {
     notes.extend(
         rehearsal.replaced.as_ref().map(|node| format!("rehearsal: {node} was removed, wiped and added again")),
     );
-    let why =
-        if rehearsal.chooses_server { "the client cannot ask it whether its line starts" } else { "its line starts" };
+    let why = if rehearsal.chooses_server || rehearsal.has_one_object {
+        "the client cannot ask it whether its line starts"
+    } else {
+        "its line starts"
+    };
     let founder = |node| {
         format!(
             "{node} is never removed, because {why} a new store on an empty disk; to change that, use $REJOIN in it"

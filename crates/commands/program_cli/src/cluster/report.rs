@@ -11,6 +11,7 @@ use seedstorm_cli::report::campaign::report::Limit;
 use seedstorm_kernel::sim::FailureKind;
 use seedstorm_model::conflict::{Conflict, Reason};
 use seedstorm_model::fault::FaultKind;
+use seedstorm_operations::Object;
 
 use super::activity;
 use super::results::{StoreResults, StoreTest, Unrehearsed};
@@ -76,14 +77,20 @@ fn untried(store: &StoreTest, scenario: &ScenarioResults) -> Vec<String> {
     };
     let mixtures = untried_mixtures(store, scenario).unwrap_or_default();
     let chooses_server = store.rehearsal.as_ref().is_some_and(|it| it.chooses_server);
-    let may_compare = !store.has_local_reads && !store.has_one_server && store.isolation.is_none();
+    let may_compare =
+        !store.has_local_reads && !store.has_one_server && store.isolation.is_none() && store.object.is_none();
     let untried = [
         (!checks_reads, "whether reads are stale"),
         (!unasked.is_empty(), &requests),
         (!behind_proxy.is_empty(), "whether each node behind the proxy replicates and rejoins"),
         (chooses_server, "whether each node serves, replicates and rejoins (the client chooses its node)"),
+        (
+            !chooses_server && store.object.is_some() && !store.has_one_server,
+            "whether each node replicates and rejoins",
+        ),
         (lacks(&[FaultKind::Partition]), "partitions"),
         (lacks(&[FaultKind::Pause]), "pauses"),
+        (store.object == Some(Object::Lock) && lacks(&[FaultKind::PauseHolder]), "the pause of a holder"),
         (lacks(&[FaultKind::Kill, FaultKind::Terminate, FaultKind::Crash, FaultKind::Power]), "restarts"),
         (lacks(&[FaultKind::Crash, FaultKind::Power]) || has_spared_data(scenario), "power failures"),
         (!mixtures.is_empty(), &mixtures),
@@ -93,7 +100,7 @@ fn untried(store: &StoreTest, scenario: &ScenarioResults) -> Vec<String> {
         (lacks(&[FaultKind::Damage]), "damaged disks"),
         (lacks(&[FaultKind::SyncFail]), "failed syncs"),
         (lacks(&[FaultKind::DiskFull]), "full disks"),
-        (lacks(&[FaultKind::Drift, FaultKind::Jump]), "wrong clocks"),
+        (lacks(&[FaultKind::Drift, FaultKind::Jump]), "wrong clocks (--clock-jumps)"),
     ];
     let untried = untried.into_iter().filter_map(|(is_untried, what)| is_untried.then_some(what));
     untried.chain(store.workload().untried()).map(str::to_owned).collect()
@@ -164,12 +171,55 @@ pub(crate) fn clauses(scenario: &ScenarioResults) -> String {
         .isolation
         .clone()
         .into_iter()
+        .chain(store.object.map(|object| promise_of(object, store)))
         .chain(failovers(from_ref(scenario)))
         .chain(changes)
         .chain(spared)
         .chain(untried)
         .flat_map(|clause| ["; ".to_owned(), clause])
         .collect()
+}
+
+/// What a queue, a lock or a counter was checked for.
+fn promise_of(object: Object, store: &StoreTest) -> String {
+    let usual = match (object, store.lease) {
+        (Object::Queue, _) => Some("no message lost".to_owned()),
+        (Object::Lock, Some(lease)) => Some(format!("exclusive within a lease of {lease}")),
+        (Object::Lock, None) => store.promises.is_empty().then(|| "exclusive".to_owned()),
+        (Object::Counter, _) => Some("each addition counted once".to_owned()),
+    };
+    let stated = store.promises.iter().filter(|_| object != Object::Counter).cloned();
+    usual.into_iter().chain(stated).collect::<Vec<_>>().join(", ")
+}
+
+/// The weaker promise under which a finding about a queue, a lock or a counter would be none.
+fn weaker_promise(finding: &Finding, store: &StoreTest) -> Option<&'static str> {
+    Some(match (store.object?, finding.name()) {
+        (_, "exclusive") if store.lease.is_none() => {
+            "no lock that can expire excludes a holder that is paused or cut off; if yours has a lease, state that with \
+             `--lease TIME`, and if it has fencing tokens, check those with `--promise fenced`"
+        }
+        (_, "exclusive") if store.promises.is_empty() && needs(finding).is_none() => {
+            "if the lock promises only that its tokens grow, use `--promise fenced` in place of `--lease`; if it needs \
+             steady clocks, leave out `--clock-jumps`"
+        }
+        (_, "exactly_once") => "if the queue delivers at least once, leave out `--promise exactly-once`",
+        (_, "ordered") => "if the queue keeps no order among several consumers, leave out `--promise ordered`",
+        (_, "no_invented_messages") => {
+            "an enqueue may be called `failed` only if it has had no effect; after a timeout or a lost connection, let \
+             the client answer `unknown`"
+        }
+        (_, "counter_bounds") if store.checks_reads => {
+            "if reads may be stale, use `--promise durable`; if the count is too high, check that the client and its \
+             driver do not repeat an addition, and answer `unknown` after a timeout"
+        }
+        _ => return None,
+    })
+}
+
+/// The kind of fault that a finding is known to need.
+fn needs(finding: &Finding) -> Option<Needs> {
+    finding.answer()?.needs
 }
 
 /// Whether other machines have opened files of the store, so that power failures could not lose writes to them.
@@ -195,6 +245,9 @@ pub(crate) fn advice(finding: &Finding, scenario: &ScenarioResults) -> Option<&'
             "the client has answered `failed` to a write that took effect; if the store has not promised that this error \
              has no effect, as after a timeout or a lost connection, let the client answer `unknown`",
         );
+    }
+    if let Some(advice) = weaker_promise(finding, store) {
+        return Some(advice);
     }
     if finding.shape.fault == FailureKind::Liveness
         && store.kills_all

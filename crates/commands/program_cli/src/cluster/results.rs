@@ -7,12 +7,15 @@ use seedstorm_application::spec::{CLIENT_GROUP, COLD_START, GROUPS, PROTOCOL};
 use seedstorm_application::stored;
 use seedstorm_base::json;
 use seedstorm_base::rng::Seed;
+use seedstorm_base::time::Span;
 use seedstorm_campaign::campaign::coverage::CoverageGap;
 use seedstorm_campaign::campaign::sections::{Section, Sections};
 use seedstorm_campaign::campaign::tally::Tally;
 use seedstorm_campaign::campaign::{CampaignVerdict, Coverage, Job};
 use seedstorm_kernel::scenario::{Document, Nodes, Scenario};
-use seedstorm_operations::{IsolationPromise, Promise, TRANSACTION, TransactionParams};
+use seedstorm_operations::{
+    ACQUIRE, IsolationPromise, Kind, Object, Promise, Promises, TRANSACTION, TransactionParams,
+};
 use serde::{Deserialize, Serialize};
 
 use super::rehearsal;
@@ -40,6 +43,8 @@ impl Section for StoreResults {
         let mut by_operation = tally.by_operation.clone();
         // Reads alone would keep a database that commits nothing above the limit.
         by_operation.retain(|name, _| self.store.isolation.is_none() || name == TRANSACTION);
+        // Probes and drains would do the same for an object. A lock refuses most acquires, so its properties count grants.
+        by_operation.retain(|name, _| self.store.object.is_none_or(|object| name == object.probe() && name != ACQUIRE));
         coverage.missing.extend(CoverageGap::of_store(&Tally { by_operation, ..Tally::default() }));
         // With the promise `linearizable`, such a store fails.
         let unconnected = self.store.rehearsal.as_ref().and_then(|rehearsal| rehearsal.unconnected.clone());
@@ -97,6 +102,13 @@ pub(crate) struct StoreTest {
     /// The isolation level that it checks, if it has transactions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) isolation: Option<String>,
+    /// The queue, lock or counter that its clients share, with the names of its promises and its lease.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) object: Option<Object>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) promises: Vec<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) lease: Option<Span>,
     /// Whether the user's own program says what came of each operation.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_program: bool,
@@ -140,6 +152,9 @@ fn settled(document: &Document) -> Option<(Scenario, Settings)> {
 
 impl StoreTest {
     pub(super) fn workload(&self) -> Workload<'_> {
+        if let Some(object) = self.object {
+            return Workload::Object { object, promises: &self.promises, lease: self.lease };
+        }
         let &Self { checks_reads, has_cas, has_append, .. } = self;
         self.isolation.as_deref().map_or(Workload::KeyValue { checks_reads, has_cas, has_append }, Workload::ListAppend)
     }
@@ -151,12 +166,15 @@ impl StoreTest {
     /// The test that a scenario states, if it is one of a store.
     pub(crate) fn of(document: &Document) -> Option<Self> {
         let (scenario, settings) = settled(document).filter(|(_, settings)| settings.tests_store())?;
+        let has_keys = scenario.workload.get("kind").is_none_or(|kind| kind == "kv");
         let is_asked = |name, has_request: fn(&StoreRequests) -> bool| {
-            let has_weight = scenario.workload.get(name).is_none_or(|weight| weight != 0);
+            let has_weight = has_keys && scenario.workload.get(name).is_none_or(|weight| weight != 0);
             settings.store_requests().map_or(has_weight && !scenario.workload.contains_key("transactions"), has_request)
         };
         // If each seed draws its promise, some check reads.
-        let promise = json::from_value::<Promise>(&document.value()["workload"]["promise"]).ok();
+        let stated = &document.value()["workload"];
+        let promises = json::from_value::<Promises>(&stated["promise"]).unwrap_or_default();
+        let object = json::from_value(&stated["kind"]).ok().and_then(Kind::object);
         let isolation =
             scenario.workload.get("transactions").and_then(|it| json::from_value::<TransactionParams>(it).ok());
         let unasked = match (&scenario.nodes, &settings.servers) {
@@ -169,7 +187,10 @@ impl StoreTest {
         };
         let is_exempt = |kind: &str| settings.exempt.iter().any(|name| name == kind);
         Some(Self {
-            checks_reads: promise != Some(Promise::Durable),
+            checks_reads: !promises.has(Promise::Durable),
+            object,
+            promises: object.iter().flat_map(|_| &promises.0).map(|promise| promise.name().to_owned()).collect(),
+            lease: json::from_value(&stated["lease"]).ok(),
             has_cas: is_asked("cas", |requests| requests.cas.is_some()),
             has_append: is_asked("appends", |requests| requests.append.is_some()),
             has_local_reads: settings.has_local_reads(),

@@ -19,7 +19,7 @@ use serde_json::{Value, json};
 use super::args::Args;
 use super::nodes::{Cluster, Launch, Node};
 use super::sql::Database;
-use super::workload::{Load, Workload};
+use super::workload::Load;
 use super::yaml::Yaml;
 use crate::project::procfile::host::Commands;
 use crate::project::procfile::lines::command;
@@ -91,11 +91,6 @@ impl Args {
         self.put.is_some() || self.sql.is_some() || self.client.is_some()
     }
 
-    pub(super) fn promise(&self) -> &str {
-        let usual = if self.sql.is_some() { "serializable" } else { "linearizable" };
-        self.promise.as_deref().or(self.isolation.as_deref()).unwrap_or(usual)
-    }
-
     pub(super) fn membership(&self) -> Option<MembershipCommands> {
         Some(MembershipCommands { remove: self.remove.clone()?, add: self.add.clone()? })
     }
@@ -145,14 +140,6 @@ impl Args {
             .filter(|_| self.has_commands())
             .chain(&self.client)
             .map(String::as_str)
-    }
-
-    fn workload(&self) -> Workload<'_> {
-        let (has_cas, has_append) = (self.cas.is_some(), self.append.is_some());
-        match &self.sql {
-            Some(_) => Workload::ListAppend(self.promise()),
-            None => Workload::KeyValue { checks_reads: self.promise() != "durable", has_cas, has_append },
-        }
     }
 
     fn load(&self) -> Load {
@@ -238,6 +225,7 @@ impl Cluster {
         let operator = args.operator.iter().map(|line| command(self.inputs.conceal(line)));
         yaml.optional(depth, "operator", operator.collect::<Value>());
         yaml.entry(depth, "fault_level", "cluster");
+        yaml.optional(depth, "clock_jumps", args.clock_jumps.then_some(true));
         yaml.optional(depth, "failover", self.failover.map(String::from));
         let exempt: &[&str] = match (args.no_restarts, args.no_power_failures) {
             (true, _) => &["kill"],

@@ -1,5 +1,7 @@
 //! The kind of data that `cluster` tests: the workload of its scenario, and what a pass has not tried.
 
+use seedstorm_base::time::Span;
+use seedstorm_operations::{Object, Promise};
 use serde_json::{Value, json};
 
 use super::yaml::Yaml;
@@ -28,14 +30,28 @@ pub(super) enum Workload<'a> {
     },
     /// Transactions on lists, with the promised isolation level.
     ListAppend(&'a str),
+    /// A queue, a lock or a counter, with the names of its promises.
+    Object {
+        object: Object,
+        promises: &'a [String],
+        lease: Option<Span>,
+    },
 }
 
 impl Workload<'_> {
     /// Adds the section `workload` to a scenario.
     pub(super) fn write(self, Load { clients, ops }: Load, yaml: &mut Yaml) {
         yaml.section(0, "workload");
-        if let Self::KeyValue { checks_reads, .. } = self {
-            yaml.entry(1, "promise", if checks_reads { "linearizable" } else { "durable" });
+        match self {
+            Self::KeyValue { checks_reads, .. } => {
+                yaml.entry(1, "promise", if checks_reads { "linearizable" } else { "durable" });
+            }
+            Self::Object { object, promises, lease } => {
+                yaml.entry(1, "kind", object.name());
+                yaml.optional(1, "promise", if let [one] = promises { json!(one) } else { json!(promises) });
+                yaml.optional(1, "lease", json!(lease));
+            }
+            Self::ListAppend(_) => {}
         }
         yaml.entry(1, "clients", clients);
         yaml.entry(1, "ops", ops);
@@ -54,6 +70,9 @@ impl Workload<'_> {
                 let appends = json!({ "one_of": [4, 4, 16] });
                 yaml.entry(1, "transactions", json!({ "promise": promise, "appends_per_key": appends }));
             }
+            // An acquire that is due during a hold would count as late.
+            Self::Object { object: Object::Lock, .. } => yaml.entry(1, "load", "closed"),
+            Self::Object { .. } => {}
         }
         yaml.entry(1, "attempts", 1);
         yaml.entry(1, "deadline", "1s");
@@ -65,15 +84,19 @@ impl Workload<'_> {
     /// after a crash.
     pub(super) fn delays(self) -> [Value; 2] {
         match self {
-            Self::KeyValue { .. } => [json!(["100us", "1ms"]), json!(["1ms", "10ms"])],
+            Self::KeyValue { .. } | Self::Object { .. } => [json!(["100us", "1ms"]), json!(["1ms", "10ms"])],
             Self::ListAppend(_) => [json!(["20us", "100us"]), json!(["20us", "100us"])],
         }
     }
 
     /// The operations that it does not have.
     pub(super) fn untried(self) -> Vec<&'static str> {
-        let Self::KeyValue { checks_reads, has_cas, has_append } = self else {
-            return vec!["transactions across shards, predicates, changes of the schema, other statements"];
+        let (checks_reads, has_cas, has_append) = match self {
+            Self::KeyValue { checks_reads, has_cas, has_append } => (checks_reads, has_cas, has_append),
+            Self::ListAppend(_) => {
+                return vec!["transactions across shards, predicates, changes of the schema, other statements"];
+            }
+            Self::Object { object, promises, .. } => return untried_of(object, promises),
         };
         let cas = (checks_reads && !has_cas).then_some("compare-and-set (--cas)");
         let appends = (checks_reads && !has_append).then_some("appends (--append)");
@@ -83,11 +106,28 @@ impl Workload<'_> {
     /// How a pass could be made to mean more.
     pub(super) const fn advice(self) -> Option<&'static str> {
         match self {
-            Self::KeyValue { .. } => Some(
+            Self::KeyValue { .. } | Self::Object { .. } => Some(
                 "a run makes only a few hundred writes, so start the store with a small limit for its log, such as 20 \
                  entries, to test its snapshots and the compaction of its log",
             ),
             Self::ListAppend(_) => None,
         }
     }
+}
+
+/// The promises that an object has not made, and what its workload never does.
+fn untried_of(object: Object, promises: &[String]) -> Vec<&'static str> {
+    let (optional, others): (&[(Promise, &str)], &str) = match object {
+        Object::Queue => (
+            &[
+                (Promise::ExactlyOnce, "whether messages come twice (--promise exactly-once)"),
+                (Promise::Ordered, "their order (--promise ordered)"),
+            ],
+            "several queues, large messages, transactions",
+        ),
+        Object::Lock => (&[(Promise::Fenced, "fencing tokens (--promise fenced)")], "several locks, shared locks"),
+        Object::Counter => (&[], "several counters, subtractions"),
+    };
+    let unpromised = optional.iter().filter(|(promise, _)| promises.iter().all(|name| name != promise.name()));
+    unpromised.map(|(_, what)| *what).chain([others]).collect()
 }

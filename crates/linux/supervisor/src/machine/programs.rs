@@ -238,6 +238,15 @@ impl<W: World> Machine<W> {
         self.processes[session.process].how_ended()
     }
 
+    /// Sends `SIGSTOP` or `SIGCONT` to the program, and to all that it has started.
+    pub fn pause_session(&mut self, session: Session, is_paused: bool) {
+        let own: Vec<usize> =
+            self.processes.existing().filter(|&it| self.processes[it].origin == session.process).collect();
+        for process in own {
+            self.send_signal(0, (process, None), if is_paused { libc::SIGSTOP } else { libc::SIGCONT });
+        }
+    }
+
     /// Ends the program, with all that it has started.
     pub fn stop_session(&mut self, session: Session) {
         self.stop_helper(Helper { process: session.process, output: session.output });

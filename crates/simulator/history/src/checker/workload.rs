@@ -1,23 +1,61 @@
 //! Workloads of Jepsen whose histories are judged as a whole, by sums and by what is missing.
 
 mod counter;
+mod deliveries;
 mod eventual;
 mod kafka;
+mod lock;
 mod queue;
 mod revisions;
 mod set_full;
+#[cfg(test)]
+mod tests;
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
+use seedstorm_base::time::Span;
+
 use super::Anomaly;
 use super::interpret::parse_steps;
-use super::{Initial, Operation};
+use super::{HistoryModel, Initial, ObjectModel, Operation};
 use crate::linearizability::models::Micro;
 use crate::{ReadError, Value};
 pub(crate) use counter::FINAL_READ;
-pub use queue::Caveat;
+pub use deliveries::{DUPLICATE, REORDERED, WRONG_POSITION};
+pub use lock::REPLACED;
+pub use queue::{Caveat, Loss, UNEXPECTED, lost_messages, message_in};
 pub use set_full::stability_times;
+
+/// What a queue or a lock promises, beyond what its model always checks.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Promises {
+    /// A queue delivers no message twice.
+    pub exactly_once: bool,
+    /// A queue delivers its messages in the order of their enqueues.
+    pub ordered: bool,
+    /// A client may rely on a lock only for this long after it has asked for it.
+    pub lease: Option<Span>,
+}
+
+impl Promises {
+    /// The model that checks these promises for the operations of another.
+    ///
+    /// # Errors
+    /// They do not fit that model.
+    pub fn model_for(self, model: HistoryModel) -> Result<HistoryModel, String> {
+        use HistoryModel::{Objects, Workload as Whole};
+        match (model, self.exactly_once || self.ordered, self.lease.is_some()) {
+            (_, false, false) => Ok(model),
+            (Objects(ObjectModel::Queue) | Whole(Workload::TotalQueue), _, false) => Ok(Whole(Workload::TotalQueue)),
+            (Objects(ObjectModel::Mutex) | Whole(Workload::Lock), false, _) => Ok(Whole(Workload::Lock)),
+            _ => Err(format!(
+                "the promises do not fit the model {model}: exactly-once and ordered are for total-queue, and a lease \
+                 is for lock"
+            )),
+        }
+    }
+}
 
 /// A workload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,11 +89,13 @@ pub enum Workload {
     Revisions,
     /// `add`, and `read` of a sum that lies between the acknowledged and the attempted additions.
     BoundedCounter,
+    /// `acquire` and `release` of a lock that no two clients hold at once.
+    Lock,
 }
 
 impl Workload {
     /// All workloads, by name.
-    pub const ALL: [(&'static str, Self); 15] = [
+    pub const ALL: [(&'static str, Self); 16] = [
         ("bank", Self::Bank),
         ("total-queue", Self::TotalQueue),
         ("unique-ids", Self::UniqueIds),
@@ -71,6 +111,7 @@ impl Workload {
         ("eventual", Self::Eventual),
         ("revisions", Self::Revisions),
         ("bounded-counter", Self::BoundedCounter),
+        ("lock", Self::Lock),
     ];
 
     /// The names of its operations.
@@ -83,7 +124,7 @@ impl Workload {
             Self::SetFull | Self::BoundedCounter => &["add", "read"],
             Self::Monotonic => &["inc", "read"],
             Self::LongFork => &["txn"],
-            Self::FencedLock => &["acquire", "release"],
+            Self::FencedLock | Self::Lock => &["acquire", "release"],
             Self::Broadcast => &["broadcast", "read"],
             Self::FinalCounter => &["add", "read", FINAL_READ],
             Self::Kafka => &["send", "poll", "txn", "assign", "subscribe", "crash", "debug-topic-partitions"],
@@ -105,7 +146,12 @@ impl Workload {
             Self::Consensus => &["propose"],
             Self::Eventual => &["write", "leave"],
             Self::Revisions => &["transact"],
-            Self::SetFull | Self::LongFork | Self::FencedLock | Self::FinalCounter | Self::BoundedCounter => &[],
+            Self::SetFull
+            | Self::LongFork
+            | Self::FencedLock
+            | Self::FinalCounter
+            | Self::BoundedCounter
+            | Self::Lock => &[],
         }
     }
 
@@ -153,6 +199,7 @@ impl Workload {
             Self::Monotonic => "no client saw the number go back",
             Self::LongFork => "all reads agree on the order of the writes",
             Self::FencedLock => "later holders have larger tokens",
+            Self::Lock => "no two clients held the lock at once",
             Self::Broadcast => "no acknowledged message was lost",
             Self::FinalCounter => "each final read has the sum of all additions",
             Self::BoundedCounter => "each read lies between the acknowledged and the attempted additions",
@@ -186,17 +233,36 @@ impl Workload {
         )
     }
 
-    /// As [`check`](Self::check), given what was there at first. Only [`Kafka`](Self::Kafka) takes failed operations.
+    /// Whether its history must include the failed operations.
+    pub(crate) const fn needs_failed(self, promises: Promises) -> bool {
+        matches!(self, Self::Kafka | Self::Lock) || promises.ordered
+    }
+
+    /// As [`check`](Self::check), given what was there at first. Only queues, locks and [`Kafka`](Self::Kafka) take
+    /// failed operations.
     ///
     /// # Errors
     /// If the workload does not have one of the operations, or cannot hold a first value.
     pub fn check_from(self, initial: &Initial, operations: &[Operation]) -> Result<Vec<Anomaly>, ReadError> {
+        self.check_with(Promises::default(), initial, operations)
+    }
+
+    /// As [`check_from`](Self::check_from), with further promises.
+    ///
+    /// # Errors
+    /// The same, or a lease is promised and the operations have no times.
+    pub fn check_with(
+        self,
+        promises: Promises,
+        initial: &Initial,
+        operations: &[Operation],
+    ) -> Result<Vec<Anomaly>, ReadError> {
         if let Some(other) = operations.iter().find(|operation| !self.functions().contains(&&*operation.f)) {
             return Err(refuse(other, &self.functions().join(", ")));
         }
         let mut found: BTreeMap<&str, Anomaly> = BTreeMap::new();
         for (places, of_key) in by_key(operations) {
-            for mut anomaly in self.check_key(initial, &of_key)? {
+            for mut anomaly in self.check_key(promises, initial, &of_key)? {
                 anomaly.who.iter_mut().for_each(|place| *place = places[*place]);
                 if let Some(key) = of_key.first().and_then(|operation| operation.key.as_ref()) {
                     anomaly.sentences.iter_mut().for_each(|sentence| *sentence = format!("key {key}: {sentence}"));
@@ -207,11 +273,16 @@ impl Workload {
         Ok(found.into_values().collect())
     }
 
-    fn check_key(self, initial: &Initial, operations: &[Operation]) -> Result<Vec<Anomaly>, ReadError> {
+    fn check_key(
+        self,
+        promises: Promises,
+        initial: &Initial,
+        operations: &[Operation],
+    ) -> Result<Vec<Anomaly>, ReadError> {
         let key = operations.first().and_then(|operation| operation.key.as_ref());
         match self {
             Self::Bank => bank(initial, operations),
-            Self::TotalQueue => queue::total_queue(initial.elements(key)?, operations),
+            Self::TotalQueue => queue::total_queue(promises, initial.elements(key)?, operations),
             Self::UniqueIds => Ok(unique_ids(operations)),
             Self::SetFull | Self::Broadcast => {
                 set_full::set_full(initial.elements(key)?, operations).map(|(anomalies, _)| anomalies)
@@ -224,7 +295,8 @@ impl Workload {
             Self::Revisions => revisions::revisions(operations),
             Self::Monotonic => monotonic(operations),
             Self::LongFork => long_fork(operations),
-            Self::FencedLock => fenced_lock(operations),
+            Self::FencedLock => lock::fenced(operations),
+            Self::Lock => lock::exclusive(promises.lease, operations),
         }
     }
 }
@@ -324,32 +396,6 @@ fn monotonic(operations: &[Operation]) -> Result<Vec<Anomaly>, ReadError> {
                 let about = "a client saw an older state than before";
                 return Ok(vec![anomaly("went-back", about, sentence, vec![earlier, place])]);
             }
-        }
-    }
-    Ok(Vec::new())
-}
-
-/// A lock that is acquired after another holder got it has a larger token. Whether two clients have it at once does not
-/// matter: the token lets the resource refuse the older one.
-fn fenced_lock(operations: &[Operation]) -> Result<Vec<Anomaly>, ReadError> {
-    let mut returns: Vec<(u64, usize, i64)> = Vec::new();
-    for (place, acquire) in answered(operations, "acquire") {
-        let Value::Int(token) = acquire.output else {
-            return Err(refuse(acquire, "a fencing token, which is a number"));
-        };
-        returns.extend(acquire.returned.map(|returned| (returned, place, token)));
-    }
-    returns.sort_unstable();
-    let (mut ended, mut largest) = (returns.iter().peekable(), None::<(i64, usize)>);
-    for (place, acquire) in answered(operations, "acquire") {
-        while let Some(&(_, earlier, token)) = ended.next_if(|(returned, ..)| *returned < acquire.invoked) {
-            largest = largest.max(Some((token, earlier)));
-        }
-        let Value::Int(token) = acquire.output else { continue };
-        if let Some((before, earlier)) = largest.filter(|&(before, _)| before >= token) {
-            let sentence = format!("one holder got the token {before}, and a later one {token}");
-            let about = "a later holder got a token that is not larger";
-            return Ok(vec![anomaly("old-token", about, sentence, vec![earlier, place])]);
         }
     }
     Ok(Vec::new())

@@ -24,6 +24,7 @@ pub(super) fn determine(
     let options = notes.options;
     let given = options.model.or(options.table.as_ref().map(|_| REGISTERS));
     let mut model = given.map_or_else(|| detect(operations, !finals.is_empty(), notes), Ok)?;
+    model = options.promises.model_for(model).map_err(|message| ReadError { line: 1, column: None, message })?;
     let is_linearizable = options.question == Some(Question::Linearizable);
     let has_accounts = model == HistoryModel::Workload(Workload::Bank) && reads_single_accounts(operations);
     match model {
@@ -42,6 +43,7 @@ pub(super) fn determine(
             notes.remark("model", Concerns::Any, text);
         }
         HistoryModel::Workload(Workload::FinalCounter) => mark_final_reads(operations, finals),
+        HistoryModel::Workload(Workload::Lock) if !options.has_plain_values => name_locks(operations, notes),
         HistoryModel::Objects(ObjectModel::Mutex) => {
             if !options.has_plain_values {
                 name_locks(operations, notes);

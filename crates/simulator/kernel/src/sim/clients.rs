@@ -2,6 +2,7 @@
 
 mod answers;
 mod finale;
+mod holds;
 mod of_nodes;
 mod placement;
 mod schedule;
@@ -45,6 +46,8 @@ pub(super) struct Clients<P: Process, W> {
     waiting: u32,
     /// Whether the core is healed. From then on, clients do not give up.
     healed: bool,
+    /// The entries that pause the next holders of a lock.
+    pub(super) pauses: VecDeque<u32>,
     pub(super) stats: ClientStats,
     pub(super) idle: IdleTraffic,
 }
@@ -69,9 +72,9 @@ struct Client<P: Process> {
     then_asks: Option<NodeId>,
     /// Number of operations that the healed core must still answer.
     required_answers: u32,
-    /// How many final operations it has drawn, and the one that it is about to invoke.
+    /// How many final operations it has drawn, and the final operation or the release that it invokes next.
     finals: u64,
-    next_final: Option<P::Op>,
+    next_fixed: Option<P::Op>,
 }
 
 impl<P: Process> Client<P> {
@@ -89,7 +92,7 @@ impl<P: Process> Client<P> {
             then_asks: None,
             required_answers: 0,
             finals: 0,
-            next_final: None,
+            next_fixed: None,
         }
     }
 }
@@ -186,6 +189,7 @@ impl<P: Process, W: Workload<P>> Clients<P, W> {
             of_nodes: BTreeMap::new(),
             waiting: 0,
             healed: false,
+            pauses: VecDeque::new(),
             stats: ClientStats::default(),
             idle: IdleTraffic::default(),
         }
@@ -260,6 +264,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         match std::mem::replace(&mut it.stage, Stage::Idle) {
             Stage::Idle
                 if !self.clients.healed
+                    && self.clients.list[client.index()].next_fixed.is_none()
                     && self.orchestrator().is_some_and(|it| it.skips_operation(client, self.now)) =>
             {
                 self.clients.list[client.index()].n += 1;
@@ -412,7 +417,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         self.log.record(self.now, RecordKind::Return, Self::client_endpoint(id).word(), id.n, answer as u64);
         self.trace(RecordKind::Return, Self::client_endpoint(id), None, || return_detail(id, answer, Some(latency)));
         self.world_event(&WorldEvent::Return { id, answer });
-        self.schedule_next_operation(id.client, answer);
+        if answer != Answer::Ok || !self.begin_hold(id, &attempt.op) {
+            self.schedule_next_operation(id.client, answer);
+        }
     }
 
     fn schedule_next_operation(&mut self, client: ClientId, answer: Answer) {

@@ -189,6 +189,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             Fault::Request(_) => {}
             Fault::Membership {} => self.change_membership(entry, nodes),
             Fault::Operator { command } => nodes.iter().for_each(|node| self.operate(entry, *command, node)),
+            Fault::PauseHolder {} => self.clients.pauses.push_back(entry),
         }
     }
 

@@ -206,6 +206,9 @@ pub enum Fault {
         #[serde(default)]
         command: usize,
     },
+    /// The next client that gets the lock is paused for `lasts`, and releases it only then. `who` is the node of the
+    /// clients. Only for unmodified binaries with the workload `lock`.
+    PauseHolder {},
 }
 
 /// That of Docker.
@@ -252,15 +255,16 @@ impl Fault {
             Self::Request(_) => FaultKind::Request,
             Self::Membership {} => FaultKind::Membership,
             Self::Operator { .. } => FaultKind::Operator,
+            Self::PauseHolder {} => FaultKind::PauseHolder,
             Self::NewAddress {} => FaultKind::NewAddress,
         }
     }
 
-    /// Whether it does not take effect at once, but waits for a turn to interrupt or for a sync to fail.
+    /// Whether it does not take effect at once, but waits for a turn to interrupt, a sync to fail or a grant.
     #[must_use]
     pub fn is_deferred(&self) -> bool {
         match self {
-            Self::SyncFail {} => true,
+            Self::SyncFail {} | Self::PauseHolder {} => true,
             Self::Crash { strike, .. } | Self::Kill { strike } | Self::Pause { strike } => {
                 *strike != StrikePoint::Between
             }

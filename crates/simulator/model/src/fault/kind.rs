@@ -116,6 +116,9 @@ fault_kinds! {
     /// A command of an operator runs for a node of a replicated store. Only in a `timeline`, and only with the setting
     /// `operator`.
     Operator = "operator",
+    /// The process of a client is paused while it holds a lock. Only in a `timeline`, and only with the workload
+    /// `lock`.
+    PauseHolder = "pause_holder",
 }
 
 impl FaultKind {
@@ -140,7 +143,7 @@ impl FaultKind {
     /// Whether only a timeline can have it, and the orchestrator of unmodified binaries applies it.
     #[must_use]
     pub const fn is_orchestrated(self) -> bool {
-        matches!(self, Self::Request | Self::Membership | Self::Operator)
+        matches!(self, Self::Request | Self::Membership | Self::Operator | Self::PauseHolder)
     }
 
     /// Whether it affects links instead of nodes.

@@ -174,6 +174,8 @@ pub enum Strike {
     Terminate,
     /// A child process, which these random bits select, gets SIGKILL.
     KillChild(u64),
+    /// The process of this client stops until it gets its next operation.
+    PauseClient(seedstorm_base::ids::ClientId),
     /// Established connections between different processes of the machine break.
     ResetLoopback {
         /// Whether their segments are dropped from now on, without any error.

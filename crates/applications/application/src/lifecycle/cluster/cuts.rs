@@ -212,6 +212,9 @@ impl Cuts {
                 let after = agenda.healed.map(|healed| agenda.now.since(healed));
                 self.acknowledged_after = self.acknowledged_after.or(after);
             }
+            StoreEvent::StillDelivers => {
+                self.notes.push("a loss was not checked: the queue still delivered when the time was up".to_owned());
+            }
             StoreEvent::Avoided(node) => {
                 let name = self.name(*node);
                 self.notes.push(format!("a node was not checked: after the faults, the client did not go to {name}"));

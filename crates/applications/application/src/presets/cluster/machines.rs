@@ -24,11 +24,12 @@ pub(super) fn choose(scenario: &mut Scenario, seed: Seed, mixture: Mixture) -> R
     let scheduling = match SCHEDULINGS[random.below(SCHEDULINGS.len() as u64) as usize] {
         // Longer naps would delay the failover that this seed waits for.
         Scheduling::Coarse if mixture == Mixture::Isolate => Scheduling::SystemCalls,
-        _ if mixture.strains_recovery() => Scheduling::Coarse,
+        _ if mixture.strains_recovery() || mixture == Mixture::LatePower => Scheduling::Coarse,
         scheduling => scheduling,
     };
     let keeps_alive = random.below(RECONNECTS_EVERY) != 0;
     let sizes = match stored::read(&scenario.params)?.rehearsal {
+        Some(known) if known.has_one_object => None,
         Some(known) if mixture.strains_recovery() => {
             Some([1_000, 1_000, if known.takes_larger_values == Some(true) { 2_000 } else { 1_000 }])
         }

@@ -15,6 +15,9 @@ pub(super) const RANDOM: [Mixture; 6] = {
 /// One in this many turns follows the leader.
 const FOLLOWS_EVERY: u64 = 3;
 
+/// The mixtures whose seeds hardly differ get one in this many.
+const RARE_EVERY: u64 = 32;
+
 /// A run of the rehearsal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Rehearsed {
@@ -60,6 +63,10 @@ pub(super) enum Mixture {
     ShrinkIsolated,
     /// No faults, but many transactions at the same time.
     Dense,
+    /// All nodes lose power once, when their disks have written back what the store created at its start.
+    LatePower,
+    /// Clients are paused while they hold the lock, and nothing else happens.
+    PauseHolder,
 }
 
 /// The order of the mixtures, apart from [`Mixture::Follow`]. The most productive ones come first.
@@ -117,7 +124,9 @@ impl Mixture {
                 json!({ "kill": { "every": "3s", "down": ["0ms", "3s"] }, "partition": partition("3s", isolate) })
             }
             Self::Shrink => json!({ "kill": restart("8s"), "delay": delay }),
-            Self::Rehearsed(_) | Self::CatchUp | Self::Handover | Self::Dense => json!({}),
+            Self::Rehearsed(_) | Self::CatchUp | Self::Handover | Self::Dense | Self::LatePower | Self::PauseHolder => {
+                json!({})
+            }
             // With slow links, the logs of the followers differ, and the first election often fails.
             Self::Follow | Self::Relay | Self::ShrinkIsolated => json!({ "delay": delay }),
             Self::FollowAndRestart => json!({ "power": losing_power("1500ms"), "delay": delay }),
@@ -134,6 +143,8 @@ pub struct Mixtures {
     storms: Vec<Mixture>,
     /// The order in which the other seeds repeat the rest.
     turns: Vec<Mixture>,
+    /// The mixtures that take no turns, each with its first seed.
+    rare: Vec<(Mixture, u64)>,
     follows_leader: bool,
 }
 
@@ -157,11 +168,25 @@ impl Mixtures {
             let between = if is_single { 1 } else { 2 };
             turns = turns.chunks(between).flat_map(|some| [some, &[Mixture::Dense]].concat()).collect();
         }
-        let mut mixtures = Self { first: Vec::new(), storms: Vec::new(), turns, follows_leader };
+        let mut mixtures = Self { first: Vec::new(), storms: Vec::new(), rare: Vec::new(), turns, follows_leader };
         mixtures.first = mixtures.first_round(rehearsal.map(Self::of_rehearsal).unwrap_or_default());
         // A storm does little to a single server.
         mixtures.storms = mixtures.turns.extract_if(.., |it| it.strains_recovery() && !is_single).collect();
+        if let Some(rehearsal) = rehearsal {
+            mixtures.add_rare(rehearsal);
+        }
         mixtures
+    }
+
+    /// For a queue, a lock or a counter, these follow the first mixture, because they find the most common mistakes.
+    fn add_rare(&mut self, rehearsal: &Rehearsal) {
+        let rehearsed = self.first.iter().take_while(|it| matches!(it, Mixture::Rehearsed(_))).count();
+        let start = if rehearsal.has_one_object { rehearsed + 1 } else { self.first.len() };
+        let fitting = [(Mixture::PauseHolder, rehearsal.has_lock), (Mixture::LatePower, rehearsal.may_lose_power)];
+        for (seed, (mixture, _)) in (start..).zip(fitting.into_iter().filter(|(_, fits)| *fits)) {
+            self.first.insert(seed, mixture);
+            self.rare.push((mixture, seed as u64));
+        }
     }
 
     /// The runs of the rehearsal that have failed, or else the worst cut if it can stand in for the first mixture.
@@ -204,7 +229,9 @@ impl Mixtures {
 
     /// The mixtures of enough later seeds to have all of them.
     fn round(&self) -> impl Iterator<Item = Mixture> {
-        (0..2 * FOLLOWS_EVERY * self.turns.len() as u64).map(|number| self.repeated(number))
+        (0..2 * FOLLOWS_EVERY * self.turns.len() as u64)
+            .map(|number| self.repeated(number))
+            .chain(self.rare.iter().map(|(mixture, _)| *mixture))
     }
 
     fn repeated(&self, number: u64) -> Mixture {
@@ -225,7 +252,8 @@ impl Mixtures {
     }
 
     pub(super) fn of_seed(&self, Seed(seed): Seed) -> Mixture {
-        self.first.get(seed as usize).copied().unwrap_or_else(|| self.repeated(seed))
+        let rare = || self.rare.iter().find(|(_, first)| first % RARE_EVERY == seed % RARE_EVERY).map(|it| it.0);
+        self.first.get(seed as usize).copied().or_else(rare).unwrap_or_else(|| self.repeated(seed))
     }
 
     /// How many mixtures the seeds take turns among. The cuts of the rehearsal do not count.
@@ -260,7 +288,7 @@ impl Mixtures {
     /// Whether the mixture of this seed restarts all nodes together.
     #[must_use]
     pub fn has_cold_starts(&self, seed: Seed) -> bool {
-        self.of_seed(seed).kinds().get("power").is_some()
+        self.of_seed(seed) == Mixture::LatePower || self.of_seed(seed).kinds().get("power").is_some()
     }
 
     /// Whether the mixture of this seed restarts nodes even if restarts of all nodes together are left out.
@@ -336,6 +364,18 @@ mod tests {
         assert_eq!(of_seeds(&calm, 0..1), [Mixture::Rehearsed(Rehearsed::Calm)]);
         let restart = Rehearsal { fails_without_faults: false, fails_after_restart: true, ..calm };
         assert_eq!(of_seeds(&restart, 0..1), [Mixture::Rehearsed(Rehearsed::Restart)]);
+    }
+
+    #[test]
+    fn a_late_power_failure_ends_the_first_round_of_a_store_and_comes_early_for_a_lock() {
+        use Mixture::{Isolate, LatePower, PauseHolder};
+        let store = Rehearsal { may_lose_power: true, ..Rehearsal::default() };
+        let seeds = (0..).zip(of_seeds(&store, 0..80)).filter(|(_, mixture)| *mixture == LatePower);
+        assert_eq!(Vec::from_iter(seeds.map(|(seed, _)| seed)), [6, 38, 70]);
+        let mixtures = Mixtures::of(Some(&store));
+        assert_eq!((mixtures.count(), mixtures.seeds_for_all(0), mixtures.seeds_for_all(7)), (7, 7, 32));
+        let lock = Rehearsal { has_one_object: true, has_lock: true, ..store };
+        assert_eq!(of_seeds(&lock, 0..3), [Isolate, PauseHolder, LatePower]);
     }
 
     #[test]

@@ -13,7 +13,7 @@ use serde_json::{Map, Value, json};
 
 use super::{REHEARSED_CUT, isolation};
 use crate::cluster::SHORTEST_RECOVERY;
-use crate::settings::{Rehearsing, Scheduling};
+use crate::settings::{ClientKind, Rehearsing, Scheduling};
 use crate::spec::{Application, Role, Service};
 use crate::stored;
 
@@ -59,6 +59,17 @@ pub(crate) fn load(stated: &Value, length: Span) -> Option<Map<String, Value>> {
     // Clients that have had to wait do not make up for that.
     load.entry("load").or_insert("closed".into());
     (every > Span::ZERO).then_some(load)
+}
+
+/// The workload of a run without clients. It has only what the probes need to know: the operations of a client program.
+pub(crate) fn without_clients(scenario: &Scenario) -> Result<Map<String, Value>, ScenarioError> {
+    let mut workload = Map::new();
+    if matches!(stored::read(&scenario.params)?.client, ClientKind::Program(_)) {
+        let stated = |name: &str| scenario.workload.get(name).filter(|value| !value.is_null());
+        workload.extend(stated("kind").map(|kind| ("kind".to_owned(), kind.clone())));
+        workload.extend(stated("transactions").map(|_| ("transactions".to_owned(), json!({}))));
+    }
+    Ok(workload)
 }
 
 /// The entries that cut off a node.
@@ -131,7 +142,10 @@ pub(crate) fn narrow(scenario: &mut Scenario, trouble: Trouble<'_>) -> Result<()
             scenario.workload = load;
             scenario.workload.insert("ops".to_owned(), (each * u64::from(policy.clients)).into());
         }
-        None => scenario.workload = Map::from_iter([("clients".to_owned(), 0.into())]),
+        None => {
+            scenario.workload = without_clients(scenario)?;
+            scenario.workload.insert("clients".to_owned(), 0.into());
+        }
     }
     stored::edit(&mut scenario.params, |settings| {
         (settings.fault_level, settings.rehearsing) = (None, Some(rehearsing));

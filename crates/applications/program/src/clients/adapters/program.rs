@@ -7,35 +7,35 @@
 //! All processes share one machine, so that one node sees all that the clients do. The supervisor tells their traffic
 //! apart.
 
+mod lines;
+
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::poll_fn;
 use std::rc::{Rc, Weak};
 use std::task::Poll;
 
+use seedstorm_application::cluster::TransactionSurvey;
 use seedstorm_application::event::WarmUpFailure;
 use seedstorm_application::secrets::Secrets;
-use seedstorm_base::ids::ClientId;
-use seedstorm_base::json;
+use seedstorm_base::ids::{ClientId, OpId};
 use seedstorm_base::time::Span;
 use seedstorm_kernel::capture;
 use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
-use seedstorm_kv::kv::{Op, Reply};
 use seedstorm_model::process::capture::NodeEvent;
-use seedstorm_operations::{Completion, excerpt};
+use seedstorm_operations::{Params, excerpt};
 
 use super::Endpoints;
-use crate::clients::cluster::adapter::{Adapter, Call, Meaning, Problem, Request, Response};
-use crate::clients::cluster::requester::Requester;
+use crate::clients::cluster::adapter::{Adapter, Call, Findings, Meaning, Problem, Request, Response};
+use crate::clients::cluster::requester::{PROCESSES_AT_BOOT, Requester};
 use crate::clients::cluster::tasks::{self, Clock, Task};
-use crate::clients::programs::{PROTOCOL, completion};
+use crate::clients::programs::PROTOCOL;
 use crate::facts::fact::{CLIENT_ENDED, Fact, NodeFact};
 use crate::server::sessions::{Deed, SessionEvent, SessionOrder};
+use lines::{Expected, Lines};
 
 const SETTING: &str = "client.program";
-/// How many processes start during the boot: those of four clients, and one more.
-const STARTED: u32 = 5;
 /// How long a process may take for its first answer.
 const STARTS_WITHIN: Span = Span::secs(60);
 /// The seconds between the attempts to start one. A driver may exit if it finds no leader.
@@ -66,7 +66,7 @@ struct Outcome {
 
 /// A call that a process has not answered.
 struct Pending {
-    op: Op,
+    expected: Expected,
     /// Whoever waits for the response has the other reference to it.
     outcome: Rc<Outcome>,
     /// From when on the process is replaced, once nobody waits.
@@ -80,6 +80,7 @@ struct Process {
     has_answered: bool,
     /// Whether a client of the workload uses it.
     is_taken: bool,
+    is_paused: bool,
     /// When it was last told something.
     used_at: u64,
     /// How many of its calls in a row have not succeeded, and at how many it is replaced.
@@ -98,6 +99,7 @@ pub(crate) struct Driver {
     command: String,
     servers: Endpoints,
     secrets: Secrets,
+    lines: Lines,
     mail: Rc<Mail>,
     processes: RefCell<BTreeMap<u32, Process>>,
     /// The number of the first process that no client of the workload has.
@@ -110,10 +112,11 @@ pub(crate) struct Driver {
 }
 
 impl Driver {
-    pub(crate) fn new(command: &str, servers: Endpoints, secrets: Secrets, clients: u32, mail: Rc<Mail>) -> Self {
+    pub(crate) fn new(command: &str, servers: Endpoints, secrets: Secrets, workload: &Params, mail: Rc<Mail>) -> Self {
         let (processes, queue, start_time, facts) = Default::default();
-        let (command, spare) = (command.to_owned(), clients.max(STARTED - 1));
-        Self { command, servers, secrets, mail, processes, spare, queue, start_time, facts }
+        let (command, spare) = (command.to_owned(), workload.clients.max(PROCESSES_AT_BOOT - 1));
+        let lines = Lines::new(workload.transactions.is_some());
+        Self { command, servers, secrets, lines, mail, processes, spare, queue, start_time, facts }
     }
 
     /// Ends the run, because a process has printed this line.
@@ -121,23 +124,6 @@ impl Driver {
         let logged = logged.map(|text| format!("; last output: {text}")).unwrap_or_default();
         let message = format!("`{}` has printed {:?}: {why}{logged}", self.command, excerpt(&self.secrets.mask(line)));
         give_up(ScenarioError::new(format!("params.{SETTING}"), message))
-    }
-
-    fn response_to(&self, op: &Op, line: &str, logged: Option<&str>) -> Response {
-        let with_log = |word: &str| logged.map_or_else(|| word.to_owned(), |text| format!("{word} ({text})"));
-        let done = match completion(line, op).unwrap_or_else(|| self.refuse(line, logged, PROTOCOL)) {
-            Completion::Failed => return Response::new(Meaning::Failed, with_log("failed")),
-            Completion::Unknown => return Response::new(Meaning::Unknown, with_log("unknown")),
-            // Reads show what the list has, so its length is not needed.
-            Completion::Done(_) if matches!(op, Op::Append(..)) => {
-                return Response::new(Meaning::Done, "done".to_owned());
-            }
-            done @ Completion::Done(_) => done,
-        };
-        match done.reply_to(op).unwrap_or_else(|why| self.refuse(line, logged, &why)) {
-            Some(Reply::Answer(answer)) => Response::of(answer, &self.secrets),
-            _ => Response::new(Meaning::Unknown, with_log("unknown")),
-        }
     }
 
     /// Passes on what the processes have done.
@@ -150,7 +136,10 @@ impl Driver {
                     pending.iter().for_each(|it| it.outcome.visited.borrow_mut().extend(self.servers.place_at(to)));
                     continue;
                 }
-                (Deed::Line { line, logged }, Some(pending)) => self.response_to(&pending.op, &line, logged.as_deref()),
+                (Deed::Line { line, logged }, Some(pending)) => {
+                    let response = self.lines.response_to(&pending.expected, &line, logged.as_deref(), &self.secrets);
+                    response.unwrap_or_else(|why| self.refuse(&line, logged.as_deref(), &why))
+                }
                 (Deed::Line { line, logged }, None) => {
                     self.refuse(&line, logged.as_deref(), &format!("no call was pending; {PROTOCOL}"))
                 }
@@ -215,16 +204,15 @@ impl Driver {
             orders.push(SessionOrder::Stop(number));
             process.has_answered = false;
         }
-        let op = call.to_op().expect("a transaction has been refused before");
-        let mut line = json::to_value(&seedstorm_operations::Call::of(&op));
-        if matches!(call, Call::LocalGet { .. }) {
-            line["f"] = "local_get".into();
+        if std::mem::take(&mut process.is_paused) {
+            orders.push(SessionOrder::Pause(number, false));
         }
+        let (mut line, expected) = self.lines.of(call);
         line["client"] = number.into();
         orders.push(SessionOrder::Tell(number, line, self.servers[place].address()));
         let for_start = if process.has_answered { Span::ZERO } else { self.start_time.get().times(2) };
         process.pending =
-            Some(Pending { op, outcome: Rc::clone(&outcome), deadline: clock.now() + (for_start + time).0 });
+            Some(Pending { expected, outcome: Rc::clone(&outcome), deadline: clock.now() + (for_start + time).0 });
         process.used_at = clock.now();
         outcome
     }
@@ -254,10 +242,13 @@ impl Driver {
         }
     }
 
-    /// Starts a process with a read. Returns its response.
+    /// Starts a process with a read, or with a probe if the workload has no keys. Returns its response.
     async fn start_process(&self, number: u32, requester: &Requester<'_>) -> Response {
-        let (store, read) = (requester.store, Call::Get { key: requester.store.new_key() });
-        self.call(number, read, (number as usize % store.count(), Some(STARTS_WITHIN)), &store.clock).await
+        let (store, place) = (requester.store, number as usize % requester.store.count());
+        if let Some(response) = requester.probe_with_process(ClientId(number), place, STARTS_WITHIN).await {
+            return response;
+        }
+        self.call(number, Call::Get { key: store.new_key() }, (place, Some(STARTS_WITHIN)), &store.clock).await
     }
 
     async fn start_all(&self, requester: &Requester<'_>) -> Result<(), WarmUpFailure> {
@@ -278,7 +269,7 @@ impl Driver {
             return Err(WarmUpFailure { setting: SETTING.to_owned(), summary, remedy, exchanges });
         }
         let began = clock.now();
-        tasks::all((1..STARTED).map(|number| self.start_process(number, requester))).await;
+        tasks::all((1..PROCESSES_AT_BOOT).map(|number| self.start_process(number, requester))).await;
         self.start_time.set(Span(clock.now() - began));
         Ok(())
     }
@@ -287,13 +278,15 @@ impl Driver {
 impl Adapter for Driver {
     fn ask<'a>(&'a self, Request { call, place, patience, operation, clock, .. }: Request<'a>) -> Task<'a, Response> {
         Box::pin(async move {
-            if matches!(call, Call::Transaction(_)) {
-                return Response::new(Meaning::Unsupported, "no such call".to_owned());
-            }
-            let number = match operation {
-                Some(id) => self.process_of(id.client, clock).await,
-                None => self.spare_process(clock).await,
+            let number = match (call, operation) {
+                (Call::Object { client, .. }, _) | (_, Some(OpId { client, .. })) => {
+                    self.process_of(client, clock).await
+                }
+                (_, None) => self.spare_process(clock).await,
             };
+            if matches!(call, Call::Object { continues: true, .. }) && !self.processes.borrow()[&number].has_answered {
+                return Response::new(Meaning::Unreached, "its process has ended".to_owned());
+            }
             // An operation gains nothing by giving up, because its process would still be busy.
             let response = self.call(number, call, (place, operation.is_none().then_some(patience)), clock).await;
             if let Some((operation, place)) = operation.zip(response.server) {
@@ -302,6 +295,22 @@ impl Adapter for Driver {
             }
             response
         })
+    }
+
+    fn show(&self, call: Call<'_>, _: usize) -> String {
+        self.lines.show(call)
+    }
+
+    fn survey<'a>(&'a self, _: &'a Requester<'a>, _: usize, _: &'a [usize]) -> Task<'a, Findings> {
+        Box::pin(async { Ok(self.lines.has_transactions().then(TransactionSurvey::default)) })
+    }
+
+    fn pause(&self, ClientId(number): ClientId) -> bool {
+        let mut processes = self.processes.borrow_mut();
+        let Some(process) = processes.get_mut(&number).filter(|process| process.has_answered) else { return false };
+        process.is_paused = true;
+        self.mail.orders.borrow_mut().push(SessionOrder::Pause(number, true));
+        true
     }
 
     fn explain(&self, problem: Problem, mut exchanges: Vec<String>) -> WarmUpFailure {

@@ -101,7 +101,7 @@ impl Requests {
             Call::Cas { .. } => {
                 answers.has_swapped(answer).map(|it| if it { Meaning::Done } else { Meaning::Mismatch })
             }
-            Call::LocalGet { .. } | Call::Transaction(_) => None,
+            Call::LocalGet { .. } | Call::Transaction(_) | Call::Object { .. } => None,
         };
         let is_error = || !form.is_success || answers.is_refusal(answer);
         recognised.unwrap_or_else(|| if is_error() { Meaning::Unknown } else { Meaning::Unrecognised })

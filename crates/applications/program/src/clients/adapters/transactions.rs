@@ -56,7 +56,11 @@ impl Transactions {
         match call {
             Call::Get { key } => Some(self.connector.client.read(&key_text(key))),
             Call::Put { key, value } => Some(self.connector.client.put(&key_text(key), value)),
-            Call::LocalGet { .. } | Call::Append { .. } | Call::Cas { .. } | Call::Transaction(_) => None,
+            Call::LocalGet { .. }
+            | Call::Append { .. }
+            | Call::Cas { .. }
+            | Call::Transaction(_)
+            | Call::Object { .. } => None,
         }
     }
 

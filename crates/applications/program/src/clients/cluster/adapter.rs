@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use seedstorm_application::cluster::{Answer, Rehearsal, Sample, Status, TransactionSurvey, VALUE};
 use seedstorm_application::event::WarmUpFailure;
 use seedstorm_application::secrets::Secrets;
-use seedstorm_base::ids::OpId;
+use seedstorm_base::ids::{ClientId, OpId};
 use seedstorm_base::time::Span;
 use seedstorm_kv::kv::{self, Op};
-use seedstorm_operations::{Transaction, excerpt};
+use seedstorm_operations::{Transaction, Value, excerpt};
 
 use super::requester::Requester;
 use super::tasks::{Clock, Draws, Task};
@@ -72,6 +72,11 @@ pub(crate) trait Adapter {
     /// uses.
     fn reconnect(&self) {}
 
+    /// Stops the process of a client until its next call. Returns whether there is one.
+    fn pause(&self, _client: ClientId) -> bool {
+        false
+    }
+
     /// Starts and collects its commands. It is called before and after the programs of the clients' machine run.
     fn use_machine(&self, _machine: &mut Server) {}
 
@@ -130,6 +135,13 @@ pub(crate) enum Call<'a> {
         new: &'a str,
     },
     Transaction(&'a Transaction),
+    /// An operation on a queue, a lock or a counter, for the process of this client.
+    Object {
+        call: &'a seedstorm_operations::Call,
+        client: ClientId,
+        /// Whether only the process that has answered the client's last call can carry it out.
+        continues: bool,
+    },
 }
 
 impl Call<'_> {
@@ -137,7 +149,7 @@ impl Call<'_> {
         match self {
             Self::Get { key } | Self::LocalGet { key } => Some(key),
             Self::Put { key, .. } | Self::Append { key, .. } | Self::Cas { key, .. } => Some(key),
-            Self::Transaction(_) => None,
+            Self::Transaction(_) | Self::Object { .. } => None,
         }
     }
 
@@ -145,7 +157,7 @@ impl Call<'_> {
     pub(crate) fn to_op(self) -> Option<Op> {
         let key = self.key()?.number();
         Some(match self {
-            Self::Get { .. } | Self::LocalGet { .. } | Self::Transaction(_) => Op::Get(key),
+            Self::Get { .. } | Self::LocalGet { .. } | Self::Transaction(_) | Self::Object { .. } => Op::Get(key),
             Self::Put { value, .. } => Op::Put(key, value.into()),
             Self::Append { value, .. } => Op::Append(key, value.into()),
             Self::Cas { old, new, .. } => Op::Cas { key, old: old.into(), new: new.into() },
@@ -180,6 +192,11 @@ pub(crate) enum Meaning {
     MaybeMissing,
     /// A transaction has committed with these results.
     Committed(Transaction),
+    /// An operation on an object has taken effect, with this result and this position in a queue. Either may be null.
+    Returned {
+        value: Value,
+        position: Value,
+    },
     /// It was rolled back because of another one.
     Conflict,
     /// It was rolled back for another reason, after it had sent a write.
@@ -227,8 +244,8 @@ pub(crate) struct Response {
 impl Response {
     /// A response whose meaning the protocol states. It is not known where its call has gone.
     pub(crate) fn new(meaning: Meaning, text: String) -> Self {
-        use Meaning::{Committed, Done, Mismatch, Missing, Value};
-        let is_success = matches!(meaning, Done | Mismatch | Value(_) | Missing | Committed(_));
+        use Meaning::{Committed, Done, Mismatch, Missing, Returned, Value};
+        let is_success = matches!(meaning, Done | Mismatch | Value(_) | Missing | Committed(_) | Returned { .. });
         let body = if let Value(value) = &meaning { value.clone() } else { String::new() };
         let answer = Answer { status: Status::Typed { is_error: !is_success }, body };
         let form = Form { answer, is_success, may_acknowledge: is_success, is_specific: is_success };
@@ -296,6 +313,8 @@ pub(crate) enum Problem {
     /// The local copy of a server has only some of the writes, or too few servers have any.
     PartialCopy,
     NoCopies,
+    /// An operation on an object has not worked, as this says.
+    OfObject(&'static str),
 }
 
 impl Problem {
@@ -312,6 +331,7 @@ impl Problem {
             Self::WritableReplica => "writes replicate in only one direction",
             Self::PartialCopy => "the local copy of a node has some keys, and lacks others",
             Self::NoCopies => "too few nodes have returned a value from their local copy",
+            Self::OfObject(summary) => summary,
         };
         let remedy = match self {
             Self::WritableReplica => FOR_REPLICA,

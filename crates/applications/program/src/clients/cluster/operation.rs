@@ -26,8 +26,8 @@ const UNTIL_NEXT_READ: Span = Span::secs(2);
 pub(super) struct Operation<'a> {
     pub(super) store: &'a Store,
     pub(super) known: &'a Rehearsal,
-    id: OpId,
-    draws: Draws,
+    pub(super) id: OpId,
+    pub(super) draws: Draws,
     /// The server about which its latest call has said something.
     last_subject: Cell<Option<usize>>,
 }

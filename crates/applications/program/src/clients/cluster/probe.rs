@@ -28,7 +28,7 @@ pub(super) struct Writes {
     /// The last one of each server that had a successful status, and was not read back.
     pub(super) doubtful: RefCell<Vec<Write>>,
     /// When one has last failed that is known to have gone only to other servers than the cut-off one.
-    refused_at: Cell<Option<u64>>,
+    pub(super) refused_at: Cell<Option<u64>>,
 }
 
 impl Writes {
@@ -98,6 +98,9 @@ impl Requester<'_> {
     /// A request may hang although a later one would succeed, and a server may be slow while a peer is away. So each
     /// server gets attempts that give up early, and patient ones too while it leaves those unanswered.
     pub(super) async fn await_service(&self, places: &[usize], writes: &Writes) -> (usize, bool) {
+        if let Some(object) = self.store.workload.object() {
+            return object.await_service(self.store, places, writes).await;
+        }
         let (began, usual) = (self.store.now(), self.store.patience());
         let attempts = |(place, start, patience): (usize, Span, Span)| async move {
             self.store.clock.sleep(start).await;
@@ -158,7 +161,8 @@ impl Requester<'_> {
             }
             true
         };
-        if tasks::all((0..LANES).map(lane)).await.contains(&false) {
+        let lanes = if store.workload.object().is_some() { 0 } else { LANES };
+        if tasks::all((0..lanes).map(lane)).await.contains(&false) {
             return Err(store.last_answers(&others));
         }
         // Half of the clients stay with the cut-off server for as long as it acknowledges their writes.

@@ -79,6 +79,9 @@ impl Requester<'_> {
         for _ in 0..SURVEYS {
             let writes = &Writes::default();
             let (writer, _) = self.store.clock.within(time, self.await_service(&all, writes)).await?;
+            if let Some(object) = self.store.workload.object() {
+                return Some(self.survey_object(object, writer).await);
+            }
             let catches_up = async {
                 self.await_readers(all.clone(), old, |_| ()).await;
                 self.await_copies(&all, writes).await;
@@ -138,7 +141,8 @@ impl Requester<'_> {
         let (store, [of_others, of_cut_off]) = (self.store, [(); 2].map(|()| Writes::default()));
         let (old, began, hides_route) = (store.last_key.get(), store.now(), store.setup.hides_route);
         let has_others = store.count() > usize::from(cut.is_some());
-        let asked = if has_others && !store.chooses_server.get() { cut } else { None };
+        let may_ask = !store.chooses_server.get() && store.workload.object().is_none();
+        let asked = if has_others && may_ask { cut } else { None };
         let others = async {
             if !has_others {
                 return;

@@ -13,6 +13,9 @@ use super::tasks::Draws;
 /// How long a write may take to become visible, in a store whose reads can be stale.
 pub(super) const REPLICATION: Span = Span::secs(1);
 
+/// How many processes of a client program start during the boot: those of four clients, and one more.
+pub(crate) const PROCESSES_AT_BOOT: u32 = 5;
+
 /// A write whose answer has a successful status.
 #[derive(Clone)]
 pub(crate) struct Write {
@@ -62,12 +65,18 @@ impl<'a> Requester<'a> {
     }
 
     pub(crate) async fn ask(&self, call: Call<'_>, place: usize, patience: Span) -> Response {
-        const KEPT: usize = 32;
         let (store, began) = (self.store, self.store.now());
         let request = Request { call, place, patience, operation: None, clock: &store.clock, draws: &self.draws };
         let response = store.adapter.ask(request).await;
-        let subject = store.subject(place, &response);
-        store.note(subject, &response);
+        self.note(call, (place, began), &response);
+        response
+    }
+
+    /// Notes the response to a call that went to the server at this place, and began at this time.
+    pub(super) fn note(&self, call: Call<'_>, (place, began): (usize, u64), response: &Response) {
+        const KEPT: usize = 32;
+        let (store, subject) = (self.store, self.store.subject(place, response));
+        store.note(subject, response);
         if self.exchanges.borrow().len() < KEPT {
             let name = subject.map_or(UNNAMED, |place| store.name(place));
             self.exchanges.borrow_mut().push(format!(
@@ -80,7 +89,6 @@ impl<'a> Requester<'a> {
             self.slowest.set(self.slowest.get().max(Span(store.now() - began)));
             self.has_stray.set(self.has_stray.get() || !response.is_through(place));
         }
-        response
     }
 
     /// Writes a fresh value. The error is a response with the status of an error, or without an answer.

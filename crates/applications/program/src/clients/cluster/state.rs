@@ -13,6 +13,7 @@ use seedstorm_base::time::Span;
 use super::adapter::{Adapter, Key, Meaning, Response};
 use super::tasks::Clock;
 use super::workload::StoreWorkload;
+use crate::clients::ProbeStep;
 use crate::facts::fact::NodeFact;
 
 /// A client turns to another server after this time, or after this multiple of the slowest request without faults.
@@ -71,6 +72,8 @@ pub(super) struct Ending {
     pub(super) waiting: RefCell<BTreeSet<ClientId>>,
     /// When the last of those reads was settled that had to wait until the deadline.
     pub(super) last_late_read: Cell<Option<u64>>,
+    /// Whether a queue is being drained, which may take longer than the time for the recovery.
+    pub(super) is_draining: Cell<bool>,
 }
 
 pub(crate) struct Store {
@@ -102,6 +105,7 @@ pub(crate) struct Store {
     /// The requests that are not in the records yet, and what the node has yet to report.
     pub(super) results: RefCell<Vec<Asked>>,
     pub(super) reports: RefCell<Vec<NodeFact>>,
+    pub(super) probes: RefCell<Vec<ProbeStep>>,
 }
 
 impl Store {
@@ -125,6 +129,7 @@ impl Store {
             unserved_since: Cell::default(),
             results: RefCell::default(),
             reports: RefCell::default(),
+            probes: RefCell::default(),
         }
     }
 

@@ -11,7 +11,7 @@ use super::survey::PATIENCE;
 use crate::context::RunContext;
 
 /// The pauses between the attempts to write, while the servers elect a leader.
-const PAUSES_MS: [u64; 7] = [300, 1_000, 2_000, 3_000, 6_000, 12_000, 0];
+pub(super) const PAUSES_MS: [u64; 7] = [300, 1_000, 2_000, 3_000, 6_000, 12_000, 0];
 
 impl Requester<'_> {
     /// Returns the first write that can be read back.
@@ -44,7 +44,13 @@ impl Requester<'_> {
         let store = self.store;
         store.chooses_server.set(recorded.as_ref().is_some_and(|known| known.chooses_server));
         store.adapter.start(self).await?;
-        let write = self.await_writer().await?;
+        let (key, place, response) = match store.workload.object() {
+            Some(object) => {
+                let (place, response) = self.await_object(object).await?;
+                (store.first_key.get(), place, response)
+            }
+            None => self.await_writer().await.map(|write| (write.key, write.place, write.response))?,
+        };
         // All runs are the same up to here, so the machines of a trial run take their snapshots now.
         RunContext::with(|context| context.has_booted = true);
         let fits = |known: &Rehearsal| {
@@ -62,10 +68,13 @@ impl Requester<'_> {
             recorded => {
                 // A stored run without a rehearsal has a boot of a fixed length, which leaves no time for long waits.
                 let may_wait = recorded.is_none() && RunContext::is_trial();
-                let (mut survey, problem) = self.survey(write.place, may_wait).await;
+                let (mut survey, problem) = match store.workload.object() {
+                    Some(object) => (self.survey_object(object, place).await, None),
+                    None => self.survey(place, may_wait).await,
+                };
                 problem.map_or(Ok(()), Err)?;
                 if may_wait && store.setup.has_local_reads {
-                    survey.copies = self.find_copies(write.place).await?;
+                    survey.copies = self.find_copies(place).await?;
                 }
                 let mut known = recorded.unwrap_or_else(|| Rehearsal::of(&survey));
                 known.add(&survey);
@@ -76,10 +85,10 @@ impl Requester<'_> {
             // What a driver calls missing is missing, wherever it has looked.
             standing.returns_values |= known.chooses_server || known.readers.contains(store.name(place));
         }
-        store.last_writer.set(Some(write.place));
-        store.note_write(store.subject(write.place, &write.response));
-        store.first_key.set(write.key);
-        store.last_key.set(write.key);
+        store.last_writer.set(Some(place));
+        store.note_write(store.subject(place, &response));
+        store.first_key.set(key);
+        store.last_key.set(key);
         store.adapter.begin_load(&known);
         _ = store.known.set(known);
         Ok(survey)

@@ -1,13 +1,17 @@
 //! What the clients of a store need to know about its data: a [`StoreWorkload`].
 
+mod counter;
 mod key_value;
 mod list_append;
+mod lock;
+mod queue;
 mod words;
 
 use seedstorm_kv::kv::{Op, Reply};
-use seedstorm_operations::Params;
+use seedstorm_operations::{Object, Params};
 
 use super::adapter::{Call, Key};
+use super::object::SharedObject;
 use super::operation::Operation;
 use super::tasks::Task;
 use key_value::KeyValue;
@@ -29,9 +33,20 @@ pub(super) trait StoreWorkload {
     fn read(&self, key: Key) -> Call<'static> {
         Call::Get { key }
     }
+
+    /// The object that all clients share, if there are no keys. Its probes take the place of those writes and reads.
+    fn object(&self) -> Option<&SharedObject> {
+        None
+    }
 }
 
 /// The workload that these settings state.
 pub(super) fn of(params: &Params) -> Box<dyn StoreWorkload> {
-    if params.transactions.is_some() { Box::new(ListAppend::default()) } else { Box::new(KeyValue::new(params)) }
+    match params.kind.object() {
+        Some(Object::Queue) => Box::new(SharedObject::new(params, queue::Queue::default())),
+        Some(Object::Lock) => Box::new(SharedObject::new(params, lock::Lock::new(params))),
+        Some(Object::Counter) => Box::new(SharedObject::new(params, counter::Counter::new(params))),
+        None if params.transactions.is_some() => Box::new(ListAppend::default()),
+        None => Box::new(KeyValue::new(params)),
+    }
 }

@@ -15,18 +15,21 @@ const REGISTER: HistoryModel = HistoryModel::Objects(ObjectModel::Register);
 impl Judge<'_> {
     pub(super) fn workload(&mut self, workload: Workload) -> Result<Exit, CliError> {
         let found = self.work("checking", move |read, _| {
-            let Recording { initial, operations, .. } = &read.recording;
-            let anomalies = workload.check_from(initial, operations)?;
+            let Recording { initial, operations, promises, .. } = &read.recording;
+            let anomalies = workload.check_with(*promises, initial, operations)?;
             let caveat = if anomalies.is_empty() { workload.caveat(initial, operations)? } else { None };
             Ok((anomalies, caveat))
         })?;
         let (anomalies, caveat) = found.unzip();
         let caveat = caveat.flatten();
-        let claim = if caveat.as_ref().is_some_and(|caveat| caveat.may_hide_loss) {
+        let mut claim = if caveat.as_ref().is_some_and(|caveat| caveat.may_hide_loss) {
             "correct as far as it was checked: no loss is certain, and nothing came out that was not put in".to_owned()
         } else {
             format!("correct: {}", workload.promise(&self.read.recording.operations))
         };
+        let promises = self.read.recording.promises;
+        claim.extend(promises.ordered.then_some("; the messages came out in order"));
+        claim.extend(promises.lease.map(|lease| format!(", within their leases of {lease}")));
         self.finish(HistoryModel::Workload(workload), workload.functions(), claim, anomalies.as_deref(), caveat)
     }
 

@@ -8,10 +8,12 @@ use std::collections::BTreeMap;
 
 use seedstorm_base::digits::plural;
 
-use super::{anomaly, answered, by_key, refuse};
+use super::{Promises, anomaly, answered, by_key, deliveries, refuse};
 use crate::checker::{Anomaly, Initial, Operation};
 use crate::{ReadError, Value};
 
+/// The name of the anomaly of a message that was never enqueued.
+pub const UNEXPECTED: &str = "unexpected";
 /// How many missing messages an anomaly names.
 const SHOWN: usize = 5;
 
@@ -28,11 +30,44 @@ pub struct Caveat {
 }
 
 /// The operations by element.
-type ByElement<'a> = BTreeMap<&'a Value, Vec<usize>>;
+pub(super) type ByElement<'a> = BTreeMap<&'a Value, Vec<usize>>;
+
+/// The message in the result of an operation, and its position in the queue if the result has that too.
+#[must_use]
+pub fn message_in(result: &Value) -> (&Value, Option<&Value>) {
+    match (result, result.field("message"), result.field("position")) {
+        (Value::Map(fields), Some(message), Some(position)) if fields.len() == 2 => (message, Some(position)),
+        _ => (result, None),
+    }
+}
+
+/// The acknowledged messages that a drained queue has not delivered.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Loss {
+    /// The places of their enqueues, in the order of the acknowledgements.
+    pub enqueues: Vec<usize>,
+    /// The number of dequeues with an unknown outcome, each of which may have taken one.
+    pub excuses: usize,
+    /// The place of the drain.
+    pub drain: usize,
+}
+
+/// The loss that the history of one queue proves, if that was empty at first.
+///
+/// # Errors
+/// A drain has not returned a list.
+pub fn lost_messages(operations: &[Operation]) -> Result<Option<Loss>, ReadError> {
+    let balance = Balance::of(&[], operations, &came_out(operations)?);
+    Ok(balance.proof().map(|drain| {
+        let enqueues = balance.undelivered[..drain.missing].iter().filter_map(|it| Some(it.enqueue?.1)).collect();
+        Loss { enqueues, excuses: balance.excuses, drain: drain.place }
+    }))
+}
 
 fn put_in(operations: &[Operation]) -> ByElement<'_> {
     let mut all = ByElement::new();
-    for (place, enqueue) in operations.iter().enumerate().filter(|(_, operation)| &*operation.f == "enqueue") {
+    for (place, enqueue) in operations.iter().enumerate().filter(|(_, it)| &*it.f == "enqueue" && !it.has_failed) {
         all.entry(&enqueue.input).or_default().push(place);
     }
     all
@@ -41,7 +76,7 @@ fn put_in(operations: &[Operation]) -> ByElement<'_> {
 fn came_out(operations: &[Operation]) -> Result<ByElement<'_>, ReadError> {
     let mut all = ByElement::new();
     for (place, dequeue) in answered(operations, "dequeue").filter(|(_, dequeue)| dequeue.output != Value::Nil) {
-        all.entry(&dequeue.output).or_default().push(place);
+        all.entry(message_in(&dequeue.output).0).or_default().push(place);
     }
     for (place, drain) in answered(operations, "drain") {
         let Value::List(rest) = &drain.output else { return Err(refuse(drain, "the elements that were left")) };
@@ -116,8 +151,13 @@ impl<'a> Balance<'a> {
         !self.has_unknown_drain && messages > self.excuses
     }
 
+    /// The last drain that proves a loss.
+    fn proof(&self) -> Option<&Drain> {
+        self.drains.iter().rfind(|drain| self.proves_loss_of(drain.missing))
+    }
+
     fn loss(&self) -> Option<Anomaly> {
-        let drain = self.drains.iter().rfind(|drain| self.proves_loss_of(drain.missing))?;
+        let drain = self.proof()?;
         let mut missing = self.undelivered[..drain.missing].to_vec();
         missing.sort_by_key(|message| message.element);
         // With excuses, no single message is lost for certain.
@@ -200,15 +240,26 @@ pub(super) fn promise(operations: &[Operation]) -> &'static str {
 }
 
 /// What comes out was put in, and after a drain, no more is missing than unknown outcomes explain.
-pub(super) fn total_queue(first: &[Value], operations: &[Operation]) -> Result<Vec<Anomaly>, ReadError> {
+pub(super) fn total_queue(
+    promises: Promises,
+    first: &[Value],
+    operations: &[Operation],
+) -> Result<Vec<Anomaly>, ReadError> {
     let (mut wanted, found) = (put_in(operations), came_out(operations)?);
     first.iter().for_each(|element| _ = wanted.entry(element).or_default());
     let mut anomalies = Vec::new();
     if let Some((element, places)) = found.iter().find(|(element, _)| !wanted.contains_key(*element)) {
         let sentence = format!("{element} came out of the queue, but was never put in");
-        anomalies.push(anomaly("unexpected", "an element came from nowhere", sentence, vec![places[0]]));
+        anomalies.push(anomaly(UNEXPECTED, "an element came from nowhere", sentence, vec![places[0]]));
     }
     anomalies.extend(Balance::of(first, operations, &found).loss());
+    anomalies.extend(deliveries::wrong_position(operations, promises.exactly_once));
+    if promises.exactly_once {
+        anomalies.extend(deliveries::duplicate(first, &wanted, &found));
+    }
+    if promises.ordered {
+        anomalies.extend(deliveries::reordered(operations, &wanted, &found));
+    }
     Ok(anomalies)
 }
 

@@ -17,7 +17,10 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         for client in (0..self.clients.policy.clients).map(ClientId) {
             let it = &mut self.clients.list[client.index()];
             it.required_answers = 1;
-            if matches!(it.stage, Stage::Idle | Stage::Done) {
+            if it.next_fixed.is_some() {
+                // It holds a lock.
+                self.set_timer(client, self.now);
+            } else if matches!(it.stage, Stage::Idle | Stage::Done) {
                 self.schedule_final(client);
             }
         }
@@ -30,7 +33,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             (it.stage, it.required_answers) = (Stage::Done, 0);
             return;
         };
-        (it.stage, it.finals, it.next_final) = (Stage::Idle, it.finals + 1, Some(op));
+        (it.stage, it.finals, it.next_fixed) = (Stage::Idle, it.finals + 1, Some(op));
         self.set_timer(client, self.now + wait);
     }
 }

@@ -4,7 +4,7 @@ use crate::sim::Sim;
 use crate::sim::trace::{RecordKind, return_detail};
 use seedstorm_base::ids::{Endpoint, NodeId, OpId};
 use seedstorm_base::rng::content_hash;
-use seedstorm_history::operations::{Answer, Operation};
+use seedstorm_history::operations::Operation;
 use seedstorm_model::process::Process;
 use seedstorm_model::property::{Properties, WorldEvent};
 use seedstorm_model::workload::Workload;
@@ -24,7 +24,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     #[inline(never)]
     pub(in crate::sim) fn return_to_node(&mut self, node: NodeId, id: OpId, reply: P::Reply) {
         let Some(place) = self.clients.of_nodes.remove(&id) else { return };
-        let answer = Answer::Ok;
+        let answer = W::answer_to_node(&reply);
         self.log.record(self.now, RecordKind::Return, node.0.into(), id.n, answer as u64);
         self.trace(RecordKind::Return, Endpoint::Node(node), None, || return_detail(id, answer, None));
         self.clients.history.close(place, self.now, answer, Some(reply));

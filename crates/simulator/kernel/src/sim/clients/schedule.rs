@@ -61,7 +61,7 @@ impl<P: Process, W: Workload<P>> Clients<P, W> {
         }
         let n = it.n;
         it.n += 1;
-        if let Some(op) = it.next_final.take() {
+        if let Some(op) = it.next_fixed.take() {
             return Some((n, op, None));
         }
         let rank = it.due.0.saturating_mul(self.policy.clients.into()) / self.every.0.max(1);

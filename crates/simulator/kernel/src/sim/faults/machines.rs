@@ -116,7 +116,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     }
 
     /// Returns whether the node is up and the strike has an effect on it.
-    fn strike(&mut self, node: NodeId, strike: &Strike) -> bool {
+    pub(in crate::sim) fn strike(&mut self, node: NodeId, strike: &Strike) -> bool {
         self.nodes.0[node.index()].state.as_mut().is_some_and(|state| state.strike(strike))
     }
 

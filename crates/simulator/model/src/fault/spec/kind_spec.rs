@@ -154,7 +154,7 @@ impl Faults {
             FaultKind::Interrupt => self.interrupt.is_some(),
             FaultKind::Preempt => self.preempt.is_some(),
             FaultKind::Jitter => self.jitter.is_some(),
-            FaultKind::Request | FaultKind::Membership | FaultKind::Operator => false,
+            FaultKind::Request | FaultKind::Membership | FaultKind::Operator | FaultKind::PauseHolder => false,
         }
     }
 

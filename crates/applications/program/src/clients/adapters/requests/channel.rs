@@ -47,7 +47,7 @@ fn parts(call: Call<'_>) -> (&'static str, Vec<(&'static str, String)>) {
         Call::Put { value, .. } => ("put", vec![("{value}", value)]),
         Call::Append { value, .. } => ("append", vec![("{value}", value)]),
         Call::Cas { old, new, .. } => ("cas", vec![("{old}", old), ("{new}", new)]),
-        Call::Transaction(_) => ("transaction", vec![]),
+        Call::Transaction(_) | Call::Object { .. } => ("other", vec![]),
     };
     let key = call.key().map(|key| ("{key}", key_word(key)));
     (field, key.into_iter().chain(values.into_iter().map(|(name, word)| (name, word.to_owned()))).collect())

@@ -20,7 +20,7 @@ pub(super) struct KeyValue {
 
 impl KeyValue {
     pub(super) fn new(params: &Params) -> Self {
-        let is_only_durable = params.promise == Some(Promise::Durable);
+        let is_only_durable = params.promise.has(Promise::Durable);
         Self { is_only_durable, value_bytes: params.value_bytes.unwrap_or(0) as usize, words: RefCell::default() }
     }
 
