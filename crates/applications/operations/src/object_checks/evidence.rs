@@ -86,7 +86,7 @@ impl Record<'_> {
             ),
             _ => "it was never delivered".to_owned(),
         };
-        wrong += &format!(", although a new message was at {}", acknowledged(*drain));
+        wrong += &format!(", although the queue had delivered a newer message by {}", acknowledged(*drain));
         if *excuses > 0 {
             let dequeues = plural(*excuses as u64, "dequeue");
             wrong += &format!("; {dequeues} with an unknown outcome can have taken only {excuses} of them");

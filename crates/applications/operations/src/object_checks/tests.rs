@@ -54,7 +54,7 @@ fn a_loss_needs_a_drain_and_more_missing_messages_than_unknown_dequeues() {
     assert_eq!(
         drained(&["0 dequeue null 1", "0 dequeue null 3", "1000000 drain null []", "1000001 enqueue 9"]),
         "an acknowledged message is lost: enqueued c1 at 1.001000s: the message 2 was acknowledged, wrong it was never \
-         delivered, although a new message was at 5.001000s"
+         delivered, although the queue had delivered a newer message by 5.001000s"
     );
     let excused = drained(&["0 dequeue null 1", "0 dequeue null 3", "0 dequeue null ?", "1000000 drain null []"]);
     assert!(excused.starts_with("Skipdequeues with an unknown outcome may hide a loss: 1 of 3"), "{excused}");

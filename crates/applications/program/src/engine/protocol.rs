@@ -239,7 +239,9 @@ impl Protocol for AnyProgram {
 
     fn bound(config: &Config, healed: &HealedTiming) -> Span {
         let of_store = config.settings.rehearsal.as_ref().map_or(Span::ZERO, |rehearsal| rehearsal.recovery_time());
+        // A lock whose release has failed stays taken for its lease.
         seedstorm_search::branch::recovery_bound(healed.run_for).max(of_store)
+            + config.workload.lease.unwrap_or_default()
     }
 }
 

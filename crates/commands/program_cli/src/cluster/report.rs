@@ -193,15 +193,16 @@ fn promise_of(object: Object, store: &StoreTest) -> String {
 }
 
 /// The weaker promise under which a finding about a queue, a lock or a counter would be none.
-fn weaker_promise(finding: &Finding, store: &StoreTest) -> Option<&'static str> {
+fn weaker_promise(finding: &Finding, store: &StoreTest, scenario: &ScenarioResults) -> Option<&'static str> {
+    let has_jumps = scenario.tally.ledger.used().any(|counts| counts.kind == FaultKind::Jump && counts.took_effect > 0);
     Some(match (store.object?, finding.name()) {
         (_, "exclusive") if store.lease.is_none() => {
             "no lock that can expire excludes a holder that is paused or cut off; if yours has a lease, state that with \
              `--lease TIME`, and if it has fencing tokens, check those with `--promise fenced`"
         }
+        (_, "exclusive") if has_jumps => "if the lock needs steady clocks, leave out `--clock-jumps`",
         (_, "exclusive") if store.promises.is_empty() && needs(finding).is_none() => {
-            "if the lock promises only that its tokens grow, use `--promise fenced` in place of `--lease`; if it needs \
-             steady clocks, leave out `--clock-jumps`"
+            "if the lock promises only that its tokens grow, use `--promise fenced` in place of `--lease`"
         }
         (_, "exactly_once") => "if the queue delivers at least once, leave out `--promise exactly-once`",
         (_, "ordered") => "if the queue keeps no order among several consumers, leave out `--promise ordered`",
@@ -212,6 +213,10 @@ fn weaker_promise(finding: &Finding, store: &StoreTest) -> Option<&'static str> 
         (_, "counter_bounds") if store.checks_reads => {
             "if reads may be stale, use `--promise durable`; if the count is too high, check that the client and its \
              driver do not repeat an addition, and answer `unknown` after a timeout"
+        }
+        (_, "counter_bounds") => {
+            "if the count is too high, check that the client and its driver do not repeat an addition, and answer \
+             `unknown` after a timeout"
         }
         _ => return None,
     })
@@ -246,7 +251,7 @@ pub(crate) fn advice(finding: &Finding, scenario: &ScenarioResults) -> Option<&'
              has no effect, as after a timeout or a lost connection, let the client answer `unknown`",
         );
     }
-    if let Some(advice) = weaker_promise(finding, store) {
+    if let Some(advice) = weaker_promise(finding, store, scenario) {
         return Some(advice);
     }
     if finding.shape.fault == FailureKind::Liveness

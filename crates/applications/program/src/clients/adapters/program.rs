@@ -313,6 +313,14 @@ impl Adapter for Driver {
         true
     }
 
+    fn replace(&self, ClientId(number): ClientId) {
+        self.receive();
+        if let Some(process) = self.processes.borrow_mut().get_mut(&number) {
+            (process.pending, process.has_answered) = (None, false);
+            self.mail.orders.borrow_mut().push(SessionOrder::Stop(number));
+        }
+    }
+
     fn explain(&self, problem: Problem, mut exchanges: Vec<String>) -> WarmUpFailure {
         exchanges.insert(0, format!("the client is `{}`", self.command));
         problem.of(SETTING, "check the client, the ports, and whether the store needs a setup command", exchanges)

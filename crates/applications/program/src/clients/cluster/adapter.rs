@@ -77,6 +77,9 @@ pub(crate) trait Adapter {
         false
     }
 
+    /// Ends the process of a client. Its next call starts another one.
+    fn replace(&self, _client: ClientId) {}
+
     /// Starts and collects its commands. It is called before and after the programs of the clients' machine run.
     fn use_machine(&self, _machine: &mut Server) {}
 

@@ -93,8 +93,9 @@ impl Caller<'_> {
     async fn send(&self, call: &operations::Call, continues: bool) -> Result<Returned, NoResult> {
         let &Self { store, client, operation, place, patience, draws, .. } = self;
         let call = Call::Object { call, client, continues };
-        let response =
-            store.adapter.ask(Request { call, place, patience, operation, clock: &store.clock, draws }).await;
+        let request = Request { call, place, patience, operation, clock: &store.clock, draws };
+        // A holder must get its release, whichever server is suggested.
+        let response = if continues { store.adapter.ask(request).await } else { store.ask_member(request).await };
         match self.response.borrow_mut().insert(response).meaning.clone() {
             Meaning::Returned { value, position } => {
                 // Many drivers return numbers as text.
@@ -102,8 +103,16 @@ impl Caller<'_> {
                 Ok(Returned { value: number.map_or(value, Value::from), position })
             }
             Meaning::Failed => Err(NoResult::Failed),
-            Meaning::Unreached => Err(NoResult::Replaced),
+            Meaning::Unreached if continues => Err(NoResult::Replaced),
+            Meaning::Unreached => Err(NoResult::Failed),
             _ => Err(NoResult::Unknown),
+        }
+    }
+
+    /// Ends the process of the client if its answer is missing or void, since it may have got a lock nevertheless.
+    pub(super) fn replace_if_silent(&self) {
+        if self.response.borrow().as_ref().is_some_and(|response| response.meaning == Meaning::Silence) {
+            self.store.adapter.replace(self.client);
         }
     }
 

@@ -53,6 +53,22 @@ pub(super) enum Reading {
     Nothing,
 }
 
+impl Store {
+    /// A wiped server may be a store of its own until it has rejoined, so its answers say nothing.
+    pub(super) async fn ask_member(&self, request: Request<'_>) -> Response {
+        let is_absent = |&place: &usize| self.presence(place) == Presence::Absent;
+        let absent = |meaning| Response::new(meaning, "it is not a member".to_owned());
+        if is_absent(&request.place) {
+            return absent(Meaning::Unreached);
+        }
+        let response = self.adapter.ask(request).await;
+        if response.is_answer() && response.visited.iter().any(is_absent) {
+            return Response { visited: response.visited, server: response.server, ..absent(Meaning::Silence) };
+        }
+        response
+    }
+}
+
 impl<'a> Operation<'a> {
     pub(super) fn new(store: &'a Store, known: &'a Rehearsal, id: OpId, draws: Draws) -> Self {
         Self { store, known, id, draws, last_subject: Cell::default() }
@@ -72,19 +88,13 @@ impl<'a> Operation<'a> {
         self.store.standings.borrow()[place].returns_values
     }
 
-    /// A wiped server may be a store of its own until it has rejoined, so its answers say nothing.
     async fn send(&self, call: Call<'_>, place: usize) -> Response {
         let (store, patience, operation) = (self.store, self.patience(), Some(self.id));
-        let is_absent = |&place: &usize| store.presence(place) == Presence::Absent;
-        let absent = |meaning| Response::new(meaning, "it is not a member".to_owned());
-        if is_absent(&place) {
-            return absent(Meaning::Unreached);
-        }
+        let was_absent = store.presence(place) == Presence::Absent;
         let request = Request { call, place, patience, operation, clock: &store.clock, draws: &self.draws };
-        let response = store.adapter.ask(request).await;
-        self.last_subject.set(store.subject(place, &response));
-        if response.is_answer() && response.visited.iter().any(is_absent) {
-            return Response { visited: response.visited, server: response.server, ..absent(Meaning::Silence) };
+        let response = store.ask_member(request).await;
+        if !was_absent {
+            self.last_subject.set(store.subject(place, &response));
         }
         response
     }

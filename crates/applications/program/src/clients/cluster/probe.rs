@@ -204,8 +204,11 @@ impl Requester<'_> {
         }
     }
 
-    /// Whether a server accepts a write that it returns, and that no other one does.
+    /// Whether a server accepts a write that it returns, and that no other one does. Nothing of an object can be read back.
     pub(super) async fn is_alone(&self, place: usize) -> bool {
+        if self.store.workload.object().is_some() {
+            return false;
+        }
         let write = self.put(self.store.new_key(), 0, place, PATIENCE).await;
         let is_its = |write: &Write| self.store.subject(write.place, &write.response) == Some(place);
         let Some(Write { key, value, .. }) = write.ok().filter(is_its) else { return false };

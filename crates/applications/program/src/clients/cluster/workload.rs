@@ -43,7 +43,7 @@ pub(super) trait StoreWorkload {
 /// The workload that these settings state.
 pub(super) fn of(params: &Params) -> Box<dyn StoreWorkload> {
     match params.kind.object() {
-        Some(Object::Queue) => Box::new(SharedObject::new(params, queue::Queue::default())),
+        Some(Object::Queue) => Box::new(SharedObject::new(params, queue::Queue::new(params))),
         Some(Object::Lock) => Box::new(SharedObject::new(params, lock::Lock::new(params))),
         Some(Object::Counter) => Box::new(SharedObject::new(params, counter::Counter::new(params))),
         None if params.transactions.is_some() => Box::new(ListAppend::default()),

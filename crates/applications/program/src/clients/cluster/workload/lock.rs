@@ -34,7 +34,10 @@ impl Lock {
         let releases = self.releases.get();
         let token = match caller.ask(call).await {
             Ok(returned) if returned.value != false => returned.value,
-            Err(NoResult::Unknown) => return Reply::Unknown,
+            Err(NoResult::Unknown) => {
+                caller.replace_if_silent();
+                return Reply::Unknown;
+            }
             // A refusal counts as service only if somebody has held the lock.
             _ if self.holders.borrow().is_empty() && self.releases.get() == releases => return Reply::Busy,
             _ => return Reply::Refused("the lock is taken"),

@@ -12,7 +12,9 @@ use seedstorm_base::digits::plural;
 use seedstorm_base::ids::ClientId;
 use seedstorm_base::time::Span;
 use seedstorm_kv::kv::Reply;
-use seedstorm_operations::{Call, Completion, DEQUEUE, DRAIN, DRAINED, ENQUEUE, HAS_POSITIONS, Object, Value, json};
+use seedstorm_operations::{
+    Call, Completion, DEQUEUE, DRAIN, DRAINED, ENQUEUE, HAS_POSITIONS, Object, Params, Promise, Value, json,
+};
 
 use crate::clients::cluster::object::{Caller, ObjectWorkload, Returned, SharedObject};
 use crate::clients::cluster::probe::Writes;
@@ -22,7 +24,7 @@ use crate::facts::fact::Fact;
 
 /// The messages of probes begin here. They fit into a signed 32-bit number.
 const FIRST_OF_PROBES: u64 = 1_000_000_000;
-/// How long a queue may take to deliver a message again, unless the time for the recovery is shorter.
+/// How long a queue may take to deliver a message again.
 const REDELIVERY: Span = Span::secs(35);
 /// For how long after the time for the recovery a drain goes on at most.
 const OVERTIME: Span = Span::secs(90);
@@ -32,6 +34,8 @@ const POLL: Span = Span::ms(250);
 
 #[derive(Default)]
 pub(super) struct Queue {
+    /// Whether the drain also waits for messages that have come out already.
+    awaits_duplicates: bool,
     /// The acknowledged messages that have not come out, and the messages that have.
     missing: RefCell<BTreeSet<u64>>,
     delivered: RefCell<BTreeSet<u64>>,
@@ -45,7 +49,20 @@ pub(super) struct Queue {
     is_drained: Cell<bool>,
 }
 
+/// Keeps the run going until it is dropped, which a later order may do in the middle of a drain.
+struct Draining<'a>(&'a Store);
+
+impl Drop for Draining<'_> {
+    fn drop(&mut self) {
+        self.0.ending.is_draining.set(false);
+    }
+}
+
 impl Queue {
+    pub(super) fn new(params: &Params) -> Self {
+        Self { awaits_duplicates: params.promise.has(Promise::ExactlyOnce), ..Self::default() }
+    }
+
     fn reply(&self, store: &Store, message: &Value, position: &Value) -> Reply {
         if message.is_null() || position.is_null() {
             return Completion::reply_with(message);
@@ -106,8 +123,11 @@ impl Queue {
 
     async fn drain(&self, object: &SharedObject, store: &Store) -> Result<(), String> {
         let (began, deadline) = (store.now(), store.ending.deadline.get().unwrap_or_default());
-        let (quiet, drain) = (REDELIVERY.0.min(deadline.saturating_sub(began)), Call::new(DRAIN, Value::Null));
-        let is_quiet_since = |at: u64| store.now() >= deadline.max(at + quiet);
+        let drain = Call::new(DRAIN, Value::Null);
+        let is_quiet_since = |at: u64| store.now() >= deadline.max(at.max(began) + REDELIVERY.0);
+        if self.awaits_duplicates {
+            store.clock.sleep(REDELIVERY).await;
+        }
         let empty = Completion::reply_with(&json!([]));
         loop {
             let (due, is_over) = (self.missing.borrow().clone(), store.now() >= deadline + OVERTIME.0);
@@ -160,9 +180,13 @@ impl ObjectWorkload for Queue {
 
     fn end<'a>(&'a self, object: &'a SharedObject, store: &'a Store) -> Task<'a, Result<(), String>> {
         Box::pin(async move {
+            // A change of membership may end after the drain, when no client dequeues any more.
+            if self.is_drained.get() {
+                return Ok(());
+            }
             store.ending.is_draining.set(true);
+            let _draining = Draining(store);
             let result = self.drain(object, store).await;
-            store.ending.is_draining.set(false);
             self.is_drained.set(result.is_ok());
             if store.ending.deadline.get().is_some_and(|deadline| store.now() + NEXT_MARKER.0 >= deadline) {
                 // The clients need a moment to end their dequeues.
