@@ -304,7 +304,7 @@ pub struct Settings {
     /// node at `host` and `port`. The copies of all nodes must then agree at the end of each run.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub local_get: bool,
-    /// Whether the level "cluster" also lets the wall clock of each server jump by 1 to 10 seconds, about once a second.
+    /// Whether the level "cluster" also lets the wall clock of each server jump by 1 to 10 s, about once a second.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub clock_jumps: bool,
     /// Whether a server of such a store is started again after a crash, which still fails the run, and after a disk

@@ -27,8 +27,8 @@
 //!    If the clients can read the *local copy* of each server, they then compare those.
 //! 6. Some runs end with one more cut and a probe, because a follower that never rejoins shows only when it is needed.
 //!
-//! A queue, a lock or a counter has no keys to write and read back. Its probe is an operation on that [`object`], and is
-//! a part of the history.
+//! A queue, a lock or a counter has no keys to write and read back. Its probe is an operation on that [`object`], and
+//! is a part of the history.
 //!
 //! A driver may ignore the server that it is offered. A response then says something about a server only if its call
 //! went there and nowhere else. The checks of single servers are left out, and the clients are cut off from a server

@@ -279,6 +279,11 @@ pub(crate) fn advice(finding: &Finding, scenario: &ScenarioResults) -> Option<&'
              `--no-restarts` (in a scenario, `exempt: [kill]`)",
         );
     };
+    advice_for_need(needs, finding, store)
+}
+
+/// How to leave out the kind of fault that a finding needs.
+fn advice_for_need(needs: Needs, finding: &Finding, store: &StoreTest) -> Option<&'static str> {
     match (needs, finding.name()) {
         (Needs::NoFault, "linearizable") if store.has_cas => Some(
             "results are wrong without any fault, which hides other findings; if the store allows stale reads, use \

@@ -43,7 +43,7 @@ impl Section for StoreResults {
         let mut by_operation = tally.by_operation.clone();
         // Reads alone would keep a database that commits nothing above the limit.
         by_operation.retain(|name, _| self.store.isolation.is_none() || name == TRANSACTION);
-        // Probes and drains would do the same for an object. A lock refuses most acquires, so its properties count grants.
+        // Probes and drains would do the same for an object. A lock refuses most acquires, so its checks count grants.
         by_operation.retain(|name, _| self.store.object.is_none_or(|object| name == object.probe() && name != ACQUIRE));
         coverage.missing.extend(CoverageGap::of_store(&Tally { by_operation, ..Tally::default() }));
         // With the promise `linearizable`, such a store fails.

@@ -7,6 +7,7 @@ use seedstorm_base::rng::{RandomSource, RngKey, Seed};
 use seedstorm_base::time::Span;
 use seedstorm_kernel::scenario::{Scenario, ScenarioError, parse_settings};
 use seedstorm_model::fault::{FaultPlan, Target};
+use seedstorm_model::process::os::FileSystem;
 use serde_json::{Map, Value, json};
 
 use crate::cluster::LEADER;
@@ -72,6 +73,10 @@ pub(super) fn add_disk_error(
     let (at, who) = if is_for_leader { (late, json!({ "role": LEADER })) } else { (early, json!(drawn)) };
     let entry = json!({ "id": DISK_ERROR, "at": at, "lasts": FULL_FOR, "who": who, "kind": { kind: {} } });
     scenario.faults.timeline.push(parse_settings(&entry, "faults")?);
+    if kind == "sync_fail" {
+        // On ext4, the failed append leaves zeros at the end of the log, which a careful store may refuse to load.
+        scenario.disk.model.get_or_insert(FileSystem::Xfs);
+    }
     Ok(())
 }
 

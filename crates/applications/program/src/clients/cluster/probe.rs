@@ -204,7 +204,7 @@ impl Requester<'_> {
         }
     }
 
-    /// Whether a server accepts a write that it returns, and that no other one does. Nothing of an object can be read back.
+    /// Whether a server accepts a write that it returns, and that no other one does. An object cannot be read back.
     pub(super) async fn is_alone(&self, place: usize) -> bool {
         if self.store.workload.object().is_some() {
             return false;
