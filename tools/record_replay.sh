@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Records docs/src/images/replay.gif: the cluster view of the README's failing run. It needs chromium and ffmpeg.
+# Records docs/src/images/replay.gif: the cluster view of a failing run of Raft. It needs chromium and ffmpeg.
 #
 #     tools/record_replay.sh PROGRAM
 set -euo pipefail

@@ -7,6 +7,7 @@ mod database;
 mod diagram;
 mod driver;
 mod history;
+mod play;
 mod run;
 mod store;
 mod sweep;

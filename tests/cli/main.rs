@@ -34,6 +34,7 @@ mod maelstrom;
 mod named_faults;
 mod own_protocol;
 mod panic;
+mod play;
 mod portable;
 mod programs;
 mod questions;

@@ -23,6 +23,7 @@ mod multi_paxos_cluster;
 mod other_process;
 mod own_protocol;
 mod plausible;
+mod play;
 mod priorities;
 mod promises;
 mod raft_cluster;

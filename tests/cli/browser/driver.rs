@@ -88,10 +88,15 @@ impl Browser {
 
     /// Opens a file at a fragment and waits until the page is ready. Returns how long that took.
     pub(crate) fn open(&self, file: &Path, fragment: &str) -> Duration {
+        self.visit(&format!("file://{}{fragment}", file.display()))
+    }
+
+    /// The same for an address.
+    pub(crate) fn visit(&self, address: &str) -> Duration {
         // Otherwise the browser would not reload a page if only the fragment differs.
         self.post("/url", &json!({ "url": "about:blank" }));
         let start = Instant::now();
-        self.post("/url", &json!({ "url": format!("file://{}{fragment}", file.display()) }));
+        self.post("/url", &json!({ "url": address }));
         self.wait("return document.documentElement.dataset.ready === 'true'");
         start.elapsed()
     }

@@ -14,8 +14,8 @@ use std::time::Duration;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use crate::commands::{
-    bugs, completions, digests, explore, gate, guide, history, list, merge, new, replay, run, schema, shrink, skill,
-    sweep,
+    bugs, completions, digests, explore, gate, guide, history, list, merge, new, play, replay, run, schema, shrink,
+    skill, sweep,
 };
 use crate::options::added::{COMMANDS, Command};
 use crate::terminal::console::Console;
@@ -47,6 +47,7 @@ enum GeneralCommand {
     Replay(replay::Args),
     Sweep(sweep::Args),
     Gate(gate::Args),
+    Play(play::Args),
     Explore(explore::Args),
     Merge(merge::Args),
     Bugs(bugs::Args),
@@ -85,7 +86,7 @@ fn run_command(words: &[OsString], runners: &[&dyn Runner]) -> u8 {
         Err(error) => return report_usage_error(&first_steps::with_right_command(error, words, runners), words),
     };
     let _watchdog = interrupt::install();
-    let _heartbeat = (!is_hidden).then(heartbeat::start);
+    let _heartbeat = (!is_hidden && !command.is_interactive()).then(heartbeat::start);
     let mut console = command.console();
     let exit = match execute(&*command, runners, &mut console) {
         Ok(exit) => exit,
@@ -188,12 +189,17 @@ impl Command for GeneralCommand {
             Self::History(args) => Console::new(args.json),
             Self::List(args) => Console::new(args.json),
             Self::Digests(_)
+            | Self::Play(_)
             | Self::New(_)
             | Self::Guide(_)
             | Self::Skill(_)
             | Self::Schema(_)
             | Self::Completions(_) => Console::new(false),
         }
+    }
+
+    fn is_interactive(&self) -> bool {
+        matches!(self, Self::Play(_))
     }
 
     fn bisects(&self) -> bool {
@@ -209,6 +215,7 @@ impl Command for GeneralCommand {
             Self::Run(args) => run::execute(args, runners, console),
             Self::Replay(args) => replay::execute(args, runners, console),
             Self::Gate(args) => gate::execute(args, runners, console),
+            Self::Play(args) => play::execute(args, runners, console),
             Self::Explore(args) => explore::execute(args, runners, console),
             Self::Sweep(args) => sweep::execute(args, runners, console),
             Self::Merge(args) => merge::execute(args, runners, console),

@@ -10,6 +10,7 @@ pub(crate) mod history;
 pub(crate) mod list;
 pub mod merge;
 pub(crate) mod new;
+pub mod play;
 pub(crate) mod replay;
 pub(crate) mod run;
 pub(crate) mod schema;

@@ -79,6 +79,12 @@ impl Recorder {
         }
     }
 
+    /// Records far fewer of the large states, which take most of the time of a page.
+    pub fn hurry(&mut self) {
+        const SHARE: usize = 16;
+        (self.bytes_per_turn, self.exact_from) = ((self.bytes_per_turn / SHARE).max(1), u64::MAX);
+    }
+
     /// The first event of a run whose records a page needs in full. A violation that is found at the end may lie much
     /// earlier; its event is estimated from its time.
     #[must_use]

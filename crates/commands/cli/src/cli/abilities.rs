@@ -36,6 +36,7 @@ impl Abilities {
             ("skill", shipped::text("SKILL.md").is_some()),
             ("charts", cfg!(feature = "charts")),
             ("junit", cfg!(feature = "junit")),
+            ("play", cfg!(feature = "play")),
             ("schema", cfg!(feature = "schema")),
         ];
         let protocol = if is_built_in { "raft" } else { with_scenario.or(names().next()).unwrap_or("NAME") };

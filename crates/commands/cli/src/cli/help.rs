@@ -30,6 +30,7 @@ const GROUPS: &[(&str, &[(&str, &str)])] = &[
     (
         "Search in other ways",
         &[
+            ("play", "Break a cluster by hand in the browser, and save it as a test"),
             ("crashes", "Cut the power at every point where a program changes a file"),
             ("explore", "Try every order of events in a small cluster (model checking)"),
             ("maelstrom", "Test a Maelstrom node, written in any language"),

@@ -62,6 +62,11 @@ pub trait Command {
         Console::new(false)
     }
 
+    /// Whether it waits for the user, so that it has no progress to report.
+    fn is_interactive(&self) -> bool {
+        false
+    }
+
     /// Whether it exits with the codes of `git bisect run`.
     fn bisects(&self) -> bool {
         false

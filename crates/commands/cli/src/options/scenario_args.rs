@@ -40,10 +40,24 @@ impl ScenarioArgs {
         runners: &[&'e dyn Runner],
         console: &Console,
     ) -> Result<(&'e dyn Runner, Document), CliError> {
-        let mut document = load_or_read(path, &self.only.services)?;
+        self.apply(self.read(path, console)?, runners, console)
+    }
+
+    pub(crate) fn read(&self, path: &Path, console: &Console) -> Result<Document, CliError> {
+        let document = load_or_read(path, &self.only.services)?;
         check_is_scenario(&document)?;
         note_origin(&document, console);
         note_built_in_file(path, console);
+        Ok(document)
+    }
+
+    /// Changes a scenario, and finds its protocol.
+    pub(crate) fn apply<'e>(
+        &self,
+        mut document: Document,
+        runners: &[&'e dyn Runner],
+        console: &Console,
+    ) -> Result<(&'e dyn Runner, Document), CliError> {
         self.faults.apply(&mut document)?;
         for note in self.settings.apply_for(Runs::One, self.bug.as_deref(), &mut document, runners)? {
             console.print_note(&note);

@@ -7,7 +7,7 @@ use super::inspector::{Diagnoser, KnownCause};
 use super::recording::Recording;
 use super::run_request::nondeterminism_error;
 use crate::report::run::excerpt::{Excerpt, ExcerptRecorder};
-use crate::report::run::page::{Additions, Page, Recorder};
+use crate::report::run::page::{Additions, Controls, Page, Recorder};
 use crate::report::run::setup::RunSetup;
 use crate::report::run::verdict::RunVerdict;
 use crate::terminal::error::CliError;
@@ -35,6 +35,7 @@ pub(crate) struct Extras<'a> {
     pub(crate) known: Option<&'a KnownCause>,
     /// The address of the report of the gate that has found this run.
     pub(crate) summary_link: Option<&'a str>,
+    pub(crate) controls: Option<Controls<'a>>,
 }
 
 /// The page of the run that had this outcome. `rerun` runs it again with a tracer, once at most.
@@ -60,7 +61,7 @@ pub(crate) fn page(
 /// The page that has each message, timer and state.
 fn page_of_events(
     page: Page<'_>,
-    Extras { recording, explanation, chances, summary_link, .. }: Extras<'_>,
+    Extras { recording, explanation, chances, summary_link, controls, .. }: Extras<'_>,
     rerun: impl FnOnce(RunOptions<'_>) -> Result<RunResult, CliError>,
 ) -> Result<String, CliError> {
     let Page { run, layout, outcome, .. } = page;
@@ -68,6 +69,9 @@ fn page_of_events(
     let told = explanation.zip(violation).map(|(story, violation)| story.as_told(violation));
     let involved: Vec<_> = told.iter().chain(violation).flat_map(|it| &it.evidence.nodes).copied().collect();
     let recorder = Rc::new(RefCell::new(Recorder::new(&involved, layout.len(), outcome.events)));
+    if controls.is_some() {
+        recorder.borrow_mut().hurry();
+    }
     // An excerpt needs the details of the whole trace.
     let excerpt = violation.filter(|_| recording.is_none());
     let excerpt = excerpt
@@ -94,7 +98,7 @@ fn page_of_events(
     let own = excerpt.map(|recorder| recorder.borrow().excerpt()).unwrap_or_default();
     let page = Page { outcome: &result.outcome, excerpt: recording.map_or(&own, |it| &it.excerpt), ..page };
     let cluster = cluster_recording(run, &recorder.borrow(), &result.outcome, told.as_ref().or(violation));
-    let additions = Additions { chances, explanation, cluster: cluster.as_ref(), summary_link };
+    let additions = Additions { chances, explanation, cluster: cluster.as_ref(), summary_link, controls };
     Ok(page.html_with(&mut recorder.borrow_mut(), additions))
 }
 

@@ -58,7 +58,21 @@ pub(crate) struct Additions<'a> {
     pub(crate) cluster: Option<&'a ClusterRecording>,
     /// The address of the report of the gate that has found this run.
     pub(crate) summary_link: Option<&'a str>,
+    pub(crate) controls: Option<Controls<'a>>,
 }
+
+/// What lets the user change the run. The page may then connect to the server that it comes from.
+#[derive(Clone, Copy)]
+pub(crate) struct Controls<'a> {
+    /// It follows the cluster view.
+    pub(crate) html: &'a str,
+    pub(crate) style: &'a str,
+    /// It shows the page, with `read_page` and `show`.
+    pub(crate) script: &'a str,
+}
+
+const NO_CONTROLS: Controls<'static> =
+    Controls { html: "", style: "", script: "read_page(document).then(show).catch(show_failure);\n" };
 
 impl Page<'_> {
     /// Returns the HTML file. The oldest records are dropped if it would be too large.
@@ -98,20 +112,23 @@ impl Page<'_> {
     fn filled(
         &self,
         [run, cluster]: [&str; 2],
-        Additions { chances, explanation, summary_link, .. }: Additions<'_>,
+        Additions { chances, explanation, summary_link, controls, .. }: Additions<'_>,
     ) -> String {
         let mut parts = self.common_parts(chances, None, summary_link);
         let end = self.outcome.violation.as_ref().map_or(self.outcome.ended_at, |violation| violation.at);
+        let Controls { html, style, script } = controls.unwrap_or(NO_CONTROLS);
         parts.extend([
+            ("controls", html.to_owned()),
+            ("connect", if controls.is_some() { "; connect-src 'self'" } else { "" }.to_owned()),
             ("evidence", write_to_string(|page| self.write_evidence(page))),
-            ("style", STYLE.concat()),
+            ("style", STYLE.concat() + style),
             ("explanation", explanation.map(|it| explanation::html(it, Some(end))).unwrap_or_default()),
             ("excerpt", write_to_string(|page| self.write_excerpt(page))),
             ("names", Escaped(serde_json::Value::from(self.run.names().0)).to_string()),
             ("run", run.to_owned()),
             ("is_stopped", (*self.verdict == RunVerdict::CutShort).to_string()),
             ("cluster", cluster.to_owned()),
-            ("script", SCRIPT.concat()),
+            ("script", SCRIPT.concat() + script),
         ]);
         filled(include_str!("page/page.html"), &parts)
     }

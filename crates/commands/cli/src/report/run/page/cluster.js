@@ -106,10 +106,12 @@ class Cluster {
     const is_violated = run.violation !== null && at >= run.violation.at;
     by_id("cluster").classList.toggle("violated", is_violated);
     by_id("cluster-note").textContent = this.note(at);
-    const key = `${is_violated} ${nodes.map(({ lane, frame }) => `${lane}:${frame}`)}`;
+    const focused = document.activeElement, key = `${is_violated} ${nodes.map(({ lane, frame }) => `${lane}:${frame}`)}`;
     if (key !== this.key) this.draw_table(nodes);
     this.key = key;
     by_id("traffic").replaceChildren(...this.network.draw(nodes, hidden, state.at));
+    this.decorate?.(nodes);
+    if (!focused.isConnected) (by_id(focused.id) ?? by_id("cluster")).focus({ preventScroll: true });
     const latest = this.sentences.findLast((sentence) => sentence.at <= at)?.at;
     for (const { link, at } of this.sentences) link.parentElement.classList.toggle("current", at === latest);
     const told = this.sentences.filter((sentence) => sentence.at === latest).map(({ link }) => link.textContent).join(" ");
@@ -149,7 +151,7 @@ class Cluster {
     };
     const row = element("tr", `${condition}${is_violating ? " violating" : ""}`, name, ...this.labels.map(field));
     row.addEventListener("click", () => this.go({ lane }));
-    return row;
+    return Object.assign(row, { lane });
   }
 
   cell([text, caption, epoch, flags], is_one_of_many) {

@@ -1,7 +1,8 @@
-// Entry point: connects the controls of the page with the cluster view, the diagram and the panels.
+// Connects the controls of the page with the cluster view, the diagram and the panels.
 
-async function main() {
-  const run = new Run(await read_payload());
+/** Shows what `read_page` has returned. `signal` ends that, so that another page can take its place. */
+function show({ payload, cluster }, signal) {
+  const run = new Run(payload);
   const state = { from: 0, to: Math.max(1, run.end), at: run.violation?.at ?? 0, lane: run.violation?.lanes[0] ?? -1, record: -1, frontier: null, find: "", hits: [],
     lane_on: run.lanes.map(() => true) };
   document.body.style.setProperty("--name", `${Math.min(14, Math.max(...run.lanes.map(({ name }) => name.length)))}ch`);
@@ -10,8 +11,7 @@ async function main() {
   const diagram = new Diagram(run, canvas, state), overview = new Overview(run, strip, diagram), course = new Course(run, by_id("course"), diagram);
   const states = new StatePanel(run, state, go), events = new EventsPanel(run, state, go);
 
-  const cluster = by_id("cluster-data").textContent;
-  const player = cluster === "" ? null : new Player(run, state, go, new Cluster(run, state, go, await unpack(cluster)));
+  const player = cluster === "" ? null : new Player(run, state, go, new Cluster(run, state, go, cluster));
 
   let [due, is_stale] = [false, true];
   /** Schedules one redraw for the next frame, however often it is called. */
@@ -25,6 +25,7 @@ async function main() {
     if (due) return;
     due = true;
     requestAnimationFrame(() => {
+      if (signal?.aborted) return;
       for (const picture of [diagram, course]) if (is_stale) picture.draw(); else picture.draw_cursor();
       overview.draw();
       due = is_stale = false;
@@ -175,16 +176,18 @@ async function main() {
     event.preventDefault();
     go({ record: events.list[Math.max(0, Math.min(events.list.length - 1, events.place() + by))] });
   });
-  document.addEventListener("click", (event) => document.querySelectorAll(".menu[open]").forEach((open) => { if (!open.contains(event.target)) open.open = false; }));
+  document.addEventListener("click", (event) => document.querySelectorAll(".menu[open]").forEach((open) => { if (!open.contains(event.target)) open.open = false; }), { signal });
   document.addEventListener("keydown", (event) => {
     for (const open of event.key === "Escape" ? document.querySelectorAll(".menu[open]") : []) {
       if (open.contains(document.activeElement)) open.querySelector("summary").focus();
       open.open = false;
     }
-  });
-  listen_to_links(follow_link);
-  new ResizeObserver(redraw).observe(canvas);
-  matchMedia("(prefers-color-scheme: dark)").addEventListener("change", redraw);
+  }, { signal });
+  listen_to_links(follow_link, signal);
+  const observer = new ResizeObserver(redraw);
+  observer.observe(canvas);
+  signal?.addEventListener("abort", () => { observer.disconnect(); player?.pause(); });
+  matchMedia("(prefers-color-scheme: dark)").addEventListener("change", redraw, { signal });
 
   if (run.omitted > 0) show_notice(`The report begins at ${format_instant(run.at[run.place.findIndex((place) => place >= run.omitted)] ?? 0)}: the first ${count(run.omitted)} of ${count(run.record_count)} records are omitted, except for faults, crashes and boots. To see them, replay the run with --report and an earlier time for --until.`);
   if (run.violation) past.value = "violation";
@@ -195,6 +198,7 @@ async function main() {
   overview.draw();
   course.draw();
   document.documentElement.dataset.ready = "true";
+  return { run, state, go, player };
 }
 
 /** Makes a button copy a text, and say so for a moment. */
@@ -269,7 +273,7 @@ function show_notice(text) {
   Object.assign(by_id("notice"), { textContent: text, hidden: false });
 }
 
-main().catch((error) => {
+function show_failure(error) {
   show_notice(`The diagram cannot be shown: ${error.message}. It needs a browser from 2023 or later; the text report is complete.`);
-  throw error;
-});
+  reportError(error);
+}

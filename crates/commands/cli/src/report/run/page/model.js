@@ -9,12 +9,12 @@ async function unpack(text) {
   return JSON.parse(await new Response(stream).text());
 }
 
-/** Decodes the payload. Lanes get the names of their nodes, and keep `n3` as their id. */
-async function read_payload() {
-  const payload = await unpack(by_id("run").textContent);
-  const names = JSON.parse(by_id("names").value);
+/** Decodes the data of a page. Lanes get the names of their nodes, and keep `n3` as their id. */
+async function read_page(page) {
+  const [payload, cluster] = await Promise.all(["run", "cluster-data"].map((id) => page.getElementById(id).textContent).map((text) => text && unpack(text)));
+  const names = JSON.parse(page.getElementById("names").value);
   for (const lane of payload.lanes) [lane.id, lane.name] = [lane.name, (lane.is_client ? null : names[lane.name.slice(1)]) ?? lane.name];
-  return payload;
+  return { payload, cluster };
 }
 
 const UNITS = [["h", 3600e9], ["min", 60e9], ["s", 1e9], ["ms", 1e6], ["us", 1e3], ["ns", 1]];

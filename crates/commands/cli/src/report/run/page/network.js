@@ -23,7 +23,7 @@ function arrowhead([x, y], [a, b], name) {
 
 class Network {
   constructor(run, svg) {
-    Object.assign(this, { run, svg });
+    Object.assign(this, { run, svg, most_listed: MOST_LISTED });
     const { from, to } = run.messages, [lost, cut, dropped] = ["lost", "cut", "dropped"].map((name) => run.code(name));
     this.sent = Float64Array.from(from, (i) => run.at[i]);
     this.is_lost = (i) => run.what[i] === lost || run.what[i] === cut || (run.what[i + 1] === dropped && run.sending[i + 1] === i);
@@ -45,7 +45,7 @@ class Network {
       const is_lost = !is_open && ends <= at && this.is_lost(to[k]);
       if (at > ends + (is_lost ? lingers : 0)) continue;
       const share = is_lost ? 0.5 : ends === sent[k] ? 1 : (at - sent[k]) / (ends - sent[k]);
-      found.push({ sender: run.lane[from[k]], receiver: run.peer[from[k]], text: run.detail(from[k]), share, is_lost });
+      found.push({ record: from[k], sender: run.lane[from[k]], receiver: run.peer[from[k]], text: run.detail(from[k]), share, is_lost });
     }
     return found;
   }
@@ -79,7 +79,9 @@ class Network {
       if (there || back) shapes.push(line_between(...way, name));
       if (there !== back) shapes.push(arrowhead(point_between(...ends, 0.85), ends, `${name} head`));
     }
-    return shapes.length > 0 ? shapes : [line_between(...way, "open")];
+    if (shapes.length === 0) shapes.push(line_between(...way, "open"));
+    shapes[0].ends = [a.lane, b.lane];
+    return shapes;
   }
 
   node({ lane, condition, role, colour, is_violating }, [x, y]) {
@@ -118,10 +120,10 @@ class Network {
     }
     const first = run.records_until(at - 1), timer = run.what.subarray(first, run.records_until(at)).indexOf(run.code("timer"));
     if (timer >= 0) items.push(element("li", "", `${name(run.lane[first + timer])} ${run.describe(first + timer)}`));
-    const fate = ({ share, is_lost }) => (is_lost ? "lost" : share === 1 ? "arrives" : "in flight"), room = MOST_LISTED - items.length;
+    const fate = ({ share, is_lost }) => (is_lost ? "lost" : share === 1 ? "arrives" : "in flight"), room = this.most_listed - items.length;
     for (const message of messages.toSorted((a, b) => (fate(a) === "in flight") - (fate(b) === "in flight")).slice(0, room)) {
       const text = `${name(message.sender)} → ${name(message.receiver)} ${fate(message)}: ${message.text.slice(0, 600)}`;
-      items.push(Object.assign(element("li", message.is_lost ? "lost" : "", text), { title: text }));
+      items.push(Object.assign(element("li", message.is_lost ? "lost" : "", text), { title: text, message }));
     }
     if (messages.length > room) items.push(element("li", "dim", `and ${count(messages.length - room)} more`));
     return items;
