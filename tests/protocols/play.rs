@@ -19,11 +19,12 @@ use crate::scaled;
 
 const RUN_FOR: Span = Span::secs(3);
 
-/// A protocol's starting scenario with these faults, or with its own.
+/// A protocol's starting scenario with these faults, or with its own. Every third seed has links that keep the order.
 fn board(protocol: &str, faults: Option<Value>, seed: u64) -> Board<'static> {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("scenarios/{protocol}/start.json"));
     let mut document = Document::load(&path).unwrap();
     document.value_mut()["run_for"] = RUN_FOR.to_string().into();
+    document.value_mut()["network"] = json!({ "fifo": seed % 3 == 2 });
     if let Some(faults) = faults {
         document.value_mut()["faults"] = faults;
     }
@@ -63,7 +64,7 @@ fn random_move(board: &Board<'_>, at: Time, kinds: u64, random: &mut dyn RandomS
         (4, _) => (at, Move::Isolate(a)),
         (5, _) => (at, Move::Rejoin(a)),
         (6, _) => (at, Move::Cut(a, b)),
-        (7, Some(message)) => (message.sent_at + Span::us(1), Move::Drop(message)),
+        (7, Some(message)) => (message.sent_at + Span(random.below(Span::ms(8).0)), Move::Drop(message)),
         (8, Some(message)) => (message.sent_at + Span::us(1), Move::Delay(message, Span::ms(300))),
         _ => (at, Move::Heal(a, b)),
     }
@@ -83,7 +84,7 @@ fn actions_keep_the_past_the_promises_and_the_saved_digest() {
     for protocol in BUILT_IN.iter().filter(has_states).map(|runner| runner.name()) {
         // Three-phase commit promises agreement only under crashes.
         let kinds = if protocol == "three_phase" { 2 } else { 10 };
-        for seed in 0..scaled(2) {
+        for seed in 0..scaled(3) {
             let mut board = board(protocol, (seed % 2 == 0).then(|| json!({})), seed);
             let (first, mut before) = (board.now.outcome.digest, events(&board));
             let mut random = RngKey::new(Seed(seed)).fold_in_str(protocol).stream();

@@ -98,7 +98,8 @@ fn do_the_exercises(has_mouse: bool) {
         browser.press(&format!(" local-read{ENTER}"));
     }
     user.await_page();
-    user.step_until(4, "leader");
+    // By then, the leader has committed an entry.
+    (0..30).for_each(|_| user.push("change-on"));
     user.push("links-4");
     assert!(user.play().starts_with("VIOLATED: fresh_reads"));
     user.push("undo");
@@ -126,7 +127,7 @@ fn links_and_messages_take_clicks_and_the_playback_goes_on() {
     browser.click("link-0-2", [0.0, 20.0]);
     user.await_page();
     assert_eq!(faults(), serde_json::json!(["drop prepare n0 → n3", "cut n0 ↔ n2"]));
-    user.push("delay-1");
+    user.push("delay-2");
     assert!(faults().to_string().contains("prepare n0 → n2 takes 504ms"), "{}", faults());
 
     browser.script("document.getElementById('skip').checked = false");

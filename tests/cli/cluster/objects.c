@@ -3,7 +3,7 @@
 //   objects PORT [FLAG]   runs the server, which takes one request from each connection
 //   objects               runs the client of `cluster --client`
 //
-// These flags break every seventh operation, once the warm-up is over:
+// These flags break every third operation, once the warm-up is over:
 //
 //   loses        an enqueue or an addition has no effect
 //   invents      a dequeue returns a message that nobody has enqueued
@@ -25,7 +25,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { SIZE = 256, MESSAGES = 4096, WARM_UP = 20 };
+enum { SIZE = 256, MESSAGES = 4096, WARM_UP = 10 };
 
 static const char *flag = "";
 static struct message { long value, position; } queue[MESSAGES], hidden;
@@ -40,7 +40,7 @@ static double now(void) {
 
 static int has(const char *name) { return !strcmp(flag, name); }
 
-static int breaks(const char *name, long number) { return has(name) && number > WARM_UP && number % 7 == 0; }
+static int breaks(const char *name, long number) { return has(name) && number > WARM_UP && number % 3 == 0; }
 
 static void enqueue(long value, int peer) {
     struct message message = {value, ++enqueues};

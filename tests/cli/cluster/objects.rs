@@ -82,7 +82,7 @@ fn a_printed_queue_loses_a_message_in_the_late_power_failure_and_can_be_swept() 
     let Some(lab) = with_objects() else { return };
     let printed = run(&lab, "cluster --ports 7000 --client ./objects --workload queue --print", &[]);
     lab.write("queue.yaml", &printed.out);
-    let said = run(&lab, "gate queue.yaml --from 1 --seeds 1 --jobs 1 --recheck-every 0 --no-shrink", &[]);
+    let said = run(&lab, "gate queue.yaml --from 2 --seeds 1 --jobs 1 --recheck-every 0 --no-shrink", &[]);
     assert_says(&said, 1, &["VIOLATED: durable", "were never delivered", "power failure of db", "late-power"]);
     let said = run(&lab, "sweep queue.yaml --vary delay=0ms,5ms --seeds 1 --out swept", &[]);
     assert_says(&said, 0, &["availability", "latency"]);

@@ -64,7 +64,9 @@ impl Record<'_> {
 
     /// The violation with these rows. A fault in the `period` can have caused it.
     fn tell(&self, kind: &str, rows: Vec<Row>, wrong: String, period: [Time; 2]) -> (Time, Evaluation) {
-        let operations = rows.iter().map(|row| self.run(row.place).id.to_string()).collect();
+        // The account of a run does not know the server of a probe.
+        let id = |row: &Row| Some(self.run(row.place).id).filter(|id| id.client.0 < FIRST_PROBE);
+        let operations = rows.iter().map(|row| id(row).map(|id| id.to_string()).unwrap_or_default()).collect();
         let episode =
             Episode { operations, first_step: rows.first().map_or(period, |row| self.times(row.place)), period };
         let mut evidence = Evidence::new(kind);

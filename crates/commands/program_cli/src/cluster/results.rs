@@ -46,6 +46,12 @@ impl Section for StoreResults {
         // Probes and drains would do the same for an object. A lock refuses most acquires, so its checks count grants.
         by_operation.retain(|name, _| self.store.object.is_none_or(|object| name == object.probe() && name != ACQUIRE));
         coverage.missing.extend(CoverageGap::of_store(&Tally { by_operation, ..Tally::default() }));
+        // Any fault may cost a queue a message, so a test without a verdict on losses shows nothing.
+        let losses = CoverageGap::Property { name: "durable".to_owned(), after: String::new() };
+        let has_queue = self.store.object == Some(Object::Queue);
+        if has_queue && tally.evaluated.get("durable") == Some(&0) && !coverage.missing.contains(&losses) {
+            coverage.missing.push(losses);
+        }
         // With the promise `linearizable`, such a store fails.
         let unconnected = self.store.rehearsal.as_ref().and_then(|rehearsal| rehearsal.unconnected.clone());
         coverage.missing.extend(unconnected.map(|nodes| CoverageGap::Replication { nodes }));

@@ -42,6 +42,8 @@ impl Position {
         if plan.seeds == Seeds::derive(seed) {
             scenario.faults.seeds = SeedOverrides::default();
         }
+        // A single run cannot decide a bound.
+        scenario.bounds.clear();
         "faults that were chosen by hand, with `play`".clone_into(&mut scenario.about);
         Self { scenario, seed }
     }
@@ -148,7 +150,9 @@ impl<'r> Board<'r> {
     /// Changes the position and runs it. After an error nothing has changed.
     pub fn apply(&mut self, action: Action) -> Result<(), CliError> {
         let is_undo = matches!(action, Action::Undo);
+        let instant = if let Action::At(at, _) = action { Some(at) } else { None };
         let played = Played::of(self.runner, self.position_after(action).map_err(CliError::input)?)?;
+        instant.map_or(Ok(()), |at| edits::check(at, &self.now, &played)).map_err(CliError::input)?;
         let before = std::mem::replace(&mut self.now, played);
         if is_undo {
             self.earlier.pop();
@@ -171,7 +175,11 @@ impl<'r> Board<'r> {
             Action::RemoveFate(place) if place < faults.messages.len() => drop(faults.messages.remove(place)),
             Action::RemoveFate(_) => return Err("there is no such fault of a message".to_owned()),
             Action::Bug(bug) => next.scenario.bug = bug,
-            Action::Seed(seed) => (next.seed, faults.seeds) = (seed, SeedOverrides::default()),
+            Action::Seed(seed) => {
+                // The first run may have seeds that its scenario states.
+                let first = Some(self.earlier.first().unwrap_or(&self.now.position)).filter(|it| it.seed == seed);
+                (next.seed, faults.seeds) = (seed, first.map(|it| it.scenario.faults.seeds).unwrap_or_default());
+            }
             Action::Undo => return self.earlier.last().cloned().ok_or_else(|| "there is nothing to undo".to_owned()),
         }
         Ok(next)

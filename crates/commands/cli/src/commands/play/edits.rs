@@ -8,7 +8,9 @@ use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_model::fault::links::{Cut, Links, Shape};
 use seedstorm_model::fault::spec::Faults;
-use seedstorm_model::fault::{Fault, FaultEntry, FaultKind, FixedFate, MessageOverride, StrikePoint, Target, Unsynced};
+use seedstorm_model::fault::{
+    Fault, FaultEntry, FaultKind, FixedFate, LinkEnd, MessageOverride, StrikePoint, Target, Unsynced,
+};
 
 /// The kinds of fault whose node restarts when they end.
 const CRASHES: [FaultKind; 6] = {
@@ -31,7 +33,6 @@ pub(super) fn make(what: Move, at: Time, played: &Played, faults: &mut Faults) -
     let mut edit = Edit { at, played, faults };
     let strike = StrikePoint::Between;
     let partition = |shape, cut| Fault::Partition { links: Links { shape, cut, ..Links::default() } };
-    let one_way = |from, to| Cut { from: NodeSet::from_iter([from]), to: NodeSet::from_iter([to]) };
     match what {
         Move::Crash(node) => edit.add(Fault::Crash { unsynced: Unsynced::default(), strike }, Target::node(node), None),
         Move::Pause(node) => edit.add(Fault::Pause { strike }, Target::node(node), None),
@@ -44,6 +45,28 @@ pub(super) fn make(what: Move, at: Time, played: &Played, faults: &mut Faults) -
         Move::Heal(a, b) => edit.heal(&|from, to| [(a, b), (b, a)].contains(&(from, to)))?,
         Move::Drop(message) => edit.fix_fate(message, None)?,
         Move::Delay(message, by) => edit.fix_fate(message, Some(by))?,
+    }
+    Ok(())
+}
+
+fn one_way(from: NodeId, to: NodeId) -> Cut {
+    Cut { from: NodeSet::from_iter([from]), to: NodeSet::from_iter([to]) }
+}
+
+/// Checks that the run `after` a move at this instant has the past of the one `before`, and that its new faults strike.
+pub(super) fn check(at: Time, before: &Played, after: &Played) -> Result<(), String> {
+    let arrivals = |played: &Played| {
+        let of_message = |it: &MessageOverride| {
+            delays(it.fate).into_iter().filter(|&delay| it.sent_at.is_some_and(|sent| sent + delay < at)).count()
+        };
+        played.fates.iter().map(of_message).sum::<usize>()
+    };
+    if arrivals(after) != arrivals(before) {
+        return Err("a later message waits behind this one, and would have arrived by now; go back a step".to_owned());
+    }
+    let is_new = |entry: &&FaultEntry| before.plan.timeline.iter().all(|old| old.id != entry.id);
+    if after.plan.timeline.iter().filter(is_new).any(|entry| !after.effects.contains_key(&entry.id)) {
+        return Err("this would have no effect: the node is not running, or \"faults.budget\" forbids it".to_owned());
     }
     Ok(())
 }
@@ -117,12 +140,16 @@ impl<'a> Edit<'a> {
         let sent: Vec<&MessageOverride> = self.played.fates.iter().filter(is_beside).collect();
         let gone = || "this message is not in flight, or a clog holds it".to_owned();
         let message = *sent.get(place).filter(|_| sent_at <= self.at).ok_or_else(gone)?;
-        let mut delays = match message.fate {
-            FixedFate::Drop => Vec::new(),
-            FixedFate::Deliver(delay) => vec![delay],
-            FixedFate::Twice(a, b) => vec![a.min(b), a.max(b)],
-        };
-        let next = delays.iter().position(|&delay| sent_at + delay >= self.at).ok_or_else(gone)?;
+        let mut delays = delays(message.fate);
+        let next = delays.iter().position(|&delay| sent_at + delay > self.at).ok_or_else(gone)?;
+        if let (Some(by), LinkEnd::Node(from), LinkEnd::Node(to)) = (delay, from, to)
+            && self.played.scenario.network.fifo
+        {
+            // Later messages must not overtake it.
+            let links = Links { cut: vec![one_way(from, to)], ..Links::default() };
+            self.add(Fault::Clog { links }, Target::Any, Some((sent_at + delays[next] + by).since(self.at)));
+            return Ok(());
+        }
         match delay {
             Some(by) => delays[next] = Span(delays[next].0.saturating_add(by.0)),
             None => drop(delays.remove(next)),
@@ -132,14 +159,25 @@ impl<'a> Edit<'a> {
             [delay] => FixedFate::Deliver(delay),
             [a, b, ..] => FixedFate::Twice(a, b),
         };
-        // The time of sending selects the first message of a kind, so a later one has only its number.
+        // The time of sending selects the first message of a kind, so a later one has only its number. No message has
+        // the number 0, which keeps another one from taking its place when an earlier fault is added.
         let is_first = sent[..place].iter().all(|other| other.kind != message.kind);
-        let fixed = MessageOverride { sent_at: is_first.then_some(sent_at), fate, ..message.clone() };
+        let (sent_at, nth) = if is_first { (Some(sent_at), 0) } else { (None, message.nth) };
+        let fixed = MessageOverride { sent_at, nth, fate, ..message.clone() };
         match self.faults.messages.iter_mut().find(|it| selects(it, message) && (is_first || it.nth == message.nth)) {
             Some(earlier) => *earlier = fixed,
             None => self.faults.messages.push(fixed),
         }
         Ok(())
+    }
+}
+
+/// After how long each copy of a message arrives, the first one first.
+fn delays(fate: FixedFate) -> Vec<Span> {
+    match fate {
+        FixedFate::Drop => Vec::new(),
+        FixedFate::Deliver(delay) => vec![delay],
+        FixedFate::Twice(a, b) => vec![a.min(b), a.max(b)],
     }
 }
 

@@ -153,5 +153,5 @@ fn body<T: DeserializeOwned>(request: &mut Request) -> Result<T, Refusal> {
         return Err(too_large());
     }
     let value = serde_json::from_slice(&bytes).map_err(|error| Refusal(400, format!("this is no JSON: {error}")))?;
-    json::from_value(&value).map_err(|error| Refusal(400, error.to_string()))
+    json::from_value(&value).map_err(|error| Refusal(400, error.message))
 }

@@ -77,7 +77,7 @@ fn check_applies(runner: &dyn Runner, path: &Path, instead: &str) -> Result<(), 
     }
     Err(CliError::input(format!(
         "{}: `play` is for protocols whose nodes are state machines, not for programs and services; `{}` shows a run \
-         of these, and \"faults.timeline\" in a scenario aims faults at them",
+         of these, and \"faults.timeline\" in a scenario injects faults at chosen times",
         path.display(),
         command(instead)
     )))

@@ -18,6 +18,7 @@ class Controls {
     });
     by_id("link-move").addEventListener("click", () => move(this.link_move(...this.chosen_link())));
     this.cluster.network.most_listed = MOST_MESSAGES;
+    this.cluster.for_earlier = "To play all of a run, shorten it with --set run_for=TIME.";
     this.cluster.decorate = (nodes) => this.draw(nodes);
   }
 
@@ -29,7 +30,7 @@ class Controls {
     }
     for (const line of by_id("network").querySelectorAll("line")) if (line.ends) this.add_handle(line);
     for (const [k, item] of [...by_id("traffic").children].entries()) {
-      if (item.message && !item.message.is_lost) item.prepend(...this.message_buttons(item.message, k));
+      if (item.message && !item.message.is_lost && item.message.share < 1) item.prepend(...this.message_buttons(item.message, k));
     }
     by_id("link-move").textContent = Object.keys(this.link_move(...this.chosen_link()))[0];
   }

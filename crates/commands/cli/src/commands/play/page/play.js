@@ -63,14 +63,22 @@ class Game {
 
   get turn() { return Number(by_id("faults-panel").dataset.turn); }
 
-  /** Sends an action. Those that come meanwhile wait for its page. */
+  /** Sends an action. Those that come meanwhile wait for its page, unless they refer to what the old one shows. */
   change(action) {
+    if (document.documentElement.ariaBusy === "true" && ["at", "remove_fault", "remove_fate"].some((name) => Object.hasOwn(action, name))) return;
     this.hold();
     document.documentElement.ariaBusy = "true";
     const sent = (this.last = (this.last ?? Promise.resolve()).then(async () => {
       const response = await this.post("change", { turn: this.turn, action });
       if (response) await this.open(new DOMParser().parseFromString(await response.text(), "text/html"));
+      else this.reset_fields();
     }).catch(show_failure).then(() => { if (sent === this.last) this.go_on(); }));
+  }
+
+  /** Shows the bug and the seed of the run again, after others were refused. */
+  reset_fields() {
+    by_id("seed").value = by_id("seed").defaultValue;
+    by_id("bug").value = by_id("bug").querySelector("[selected]")?.value ?? "";
   }
 
   go_on() {

@@ -121,7 +121,7 @@ class Cluster {
   note(at) {
     const notes = [];
     if (this.from > 0) notes.push(`Only the part from ${format_seconds(this.from)} to ${format_seconds(this.run.end)} can be played.`);
-    if (at < this.from) notes.push("To see this instant, add --report to the command below the diagram.");
+    if (at < this.from) notes.push(this.for_earlier ?? "To see this instant, add --report to the command below the diagram.");
     if (this.panic) notes.push(`From ${format_seconds(this.panic[1])} on, nodes show only their status, because the protocol's view_rows panicked at ${this.panic[0]}`);
     return notes.join(" ");
   }

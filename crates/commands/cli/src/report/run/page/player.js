@@ -24,7 +24,7 @@ class Player {
     const faster = (by) => { speed.selectedIndex = Math.max(0, Math.min(speed.length - 1, speed.selectedIndex + by)); };
     by_id("opening").addEventListener("keydown", (event) => {
       // A control keeps the keys that it uses itself.
-      const is_taken = event.target.matches(event.key === " " ? "button, summary, select, [type=checkbox]" : "select");
+      const is_taken = event.target.matches(`select, input:not([type])${event.key === " " ? ", button, summary, [type=checkbox]" : ""}`);
       const act = { " ": () => this.toggle(), ArrowLeft: () => this.step(-1, event.shiftKey), ArrowRight: () => this.step(1, event.shiftKey),
         Home: () => this.jump(cluster.from), End: () => this.jump(run.end), "+": () => faster(1), "=": () => faster(1), "-": () => faster(-1) }[event.key];
       if (act && !is_taken && !event.ctrlKey && !event.metaKey && !event.altKey) { event.preventDefault(); act(); }
