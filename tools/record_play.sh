@@ -14,6 +14,6 @@ trap 'kill "$server"; rm -r "$work"' EXIT
 read -r _ _ address <&3
 
 curl --fail --silent --noproxy '*' --output /dev/null "${address}change" --data '{"turn": 0, "action": {"at": ["747.967966ms", {"isolate": 3}]}}'
-chromium --headless --no-sandbox --disable-gpu --hide-scrollbars --user-data-dir=profile --window-size=1300,720 \
-  --virtual-time-budget=4000 --screenshot="$out" "$address#t=750ms" >/dev/null 2>&1
+chromium --headless --no-sandbox --disable-gpu --hide-scrollbars --user-data-dir=profile --window-size=1300,830 \
+  --virtual-time-budget=4000 --screenshot="$out" "$address#t=748ms" >/dev/null 2>&1
 echo "$out has $(wc -c <"$out") bytes"

@@ -3,8 +3,10 @@
 
     benches/report/play.py PROGRAM
 
-It needs chromium and chromedriver. Each time is the median of nine clicks, which crash a node and undo that in turn.
-The baseline is `run --report` of the same scenario. The exit code is 1 if the run of 10 s takes 200 ms or more.
+It needs chromium and chromedriver. Each time is the median of nine clicks, which crash a node and undo that in turn,
+half a second after the last page is complete.
+The cluster view is drawn first, and then the rest of the page. The baseline is `run --report` of the same scenario.
+The exit code is 1 if the view takes 200 ms or more for the run of 10 s.
 """
 
 import json
@@ -20,12 +22,15 @@ from urllib.request import Request, urlopen
 
 LIMIT_MS = 200
 CLICK = """
-const [id, done] = arguments, root = document.documentElement, began = performance.now();
-document.getElementById(id).click();
+const [id, done] = arguments, root = document.documentElement;
+let began;
+setTimeout(() => { began = performance.now(); document.getElementById(id).click(); }, 500);
 new MutationObserver((_, observer) => {
   if (root.ariaBusy === "true") return;
   observer.disconnect();
-  requestAnimationFrame(() => setTimeout(() => done(performance.now() - began)));
+  requestAnimationFrame(() => setTimeout(() => {
+    done([performance.getEntriesByName("view").at(-1).startTime - began, performance.now() - began]);
+  }));
 }).observe(root, { attributeFilter: ["aria-busy"] });
 """
 
@@ -50,12 +55,13 @@ def measure(program: str, session: str, seconds: int) -> float:
         while not post(f"{session}/execute/sync", {"script": "return !!document.querySelector('.moves')", "args": []}):
             time.sleep(0.05)
         buttons = (["power-0", "undo"] * 5)[:9]
-        click = statistics.median(post(f"{session}/execute/async", {"script": CLICK, "args": [it]}) for it in buttons)
+        times = [post(f"{session}/execute/async", {"script": CLICK, "args": [it]}) for it in buttons]
+        click, whole = map(statistics.median, zip(*times))
     with tempfile.TemporaryDirectory() as folder:
         began = time.monotonic()
         subprocess.run([program, "run", *scenario, "--report", "run.html"], cwd=folder, capture_output=True, check=True)
         report = (time.monotonic() - began) * 1000
-    print(f"| {seconds} s | {click:.0f} ms | {report:.0f} ms | {click / report:.2f} |", flush=True)
+    print(f"| {seconds} s | {click:.0f} ms | {whole:.0f} ms | {report:.0f} ms | {click / report:.2f} |", flush=True)
     return float(click)
 
 
@@ -68,7 +74,7 @@ def main() -> None:
         made = post(driver, {"capabilities": {"alwaysMatch": {"goog:chromeOptions": options}}})
         session = f"{driver}/{made['sessionId']}"
         stack.callback(post, session, {}, "DELETE")
-        print("| run | click to frame | `run --report` | ratio |\n|---|--:|--:|--:|")
+        print("| run | cluster view | whole page | `run --report` | view / report |\n|---|--:|--:|--:|--:|")
         times = [measure(os.path.abspath(sys.argv[1]), session, seconds) for seconds in (10, 20, 40)]
     sys.exit(times[0] >= LIMIT_MS)
 

@@ -252,7 +252,8 @@ impl TextTable {
         if text.is_empty() {
             return -1;
         }
-        let short = text.char_indices().nth(MAX_TEXT_CHARS).map(|(end, _)| format!("{}… (cut)", &text[..end]));
+        let end = (text.len() > MAX_TEXT_CHARS).then(|| text.char_indices().nth(MAX_TEXT_CHARS)).flatten();
+        let short = end.map(|(end, _)| format!("{}… (cut)", &text[..end]));
         let text = short.as_deref().unwrap_or(text);
         if let Some(&number) = self.numbers.get(text) {
             return number;
@@ -275,7 +276,7 @@ impl Events {
         let (mut now, mut place) = (0, 0);
         // The texts of messages under way: the text of an arrival is left out if it equals that of the sending.
         let mut sent: BTreeMap<u64, i32> = BTreeMap::new();
-        let mut last_text = -1;
+        let (mut last_text, mut kinds) = (-1, BTreeMap::new());
         for (number, record) in records {
             let text = match record.what {
                 RecordKind::Fault => texts.number(&clean_detail(&record.detail)),
@@ -290,7 +291,8 @@ impl Events {
             last_text = text;
             events.place.push(*number - place);
             events.at.push(record.at.0 - now);
-            events.what.push(u8::try_from(whats.number(&what(record.what))).unwrap_or(0));
+            let kind = kinds.entry(record.what as u8).or_insert_with(|| whats.number(&what(record.what)));
+            events.what.push(u8::try_from(*kind).unwrap_or(0));
             events.lane.push(names.place(&record.on));
             events.peer.push(names.place(&record.peer));
             events.text.push(if known == Some(text) { -1 } else { text });

@@ -81,7 +81,7 @@ impl Recorder {
 
     /// Records far fewer of the large states, which take most of the time of a page.
     pub fn hurry(&mut self) {
-        const SHARE: usize = 16;
+        const SHARE: usize = 32;
         (self.bytes_per_turn, self.exact_from) = ((self.bytes_per_turn / SHARE).max(1), u64::MAX);
     }
 

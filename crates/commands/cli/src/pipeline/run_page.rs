@@ -1,7 +1,9 @@
 //! Runs again to record the HTML page of a run.
 
 use std::cell::RefCell;
+use std::panic::resume_unwind;
 use std::rc::Rc;
+use std::thread;
 
 use super::inspector::{Diagnoser, KnownCause};
 use super::recording::Recording;
@@ -91,15 +93,26 @@ fn page_of_events(
     let mut options =
         RunOptions { tracer: Some(tracer), observer: Some(observer), traffic: true, ..RunOptions::default() };
     options.inspection.settings.details_from = if excerpt.is_none() { Recorder::details_from(outcome) } else { 0 };
-    let result = rerun(options)?;
+    let (lanes, marked) = (Recorder::new(&involved, layout.len(), outcome.events), told.as_ref().or(violation));
+    let (result, cluster) = beside(|| rerun(options), || cluster_recording(run, &lanes, outcome, marked));
+    let result = result?;
     if result.outcome.digest != outcome.digest {
         return Err(nondeterminism_error());
     }
     let own = excerpt.map(|recorder| recorder.borrow().excerpt()).unwrap_or_default();
     let page = Page { outcome: &result.outcome, excerpt: recording.map_or(&own, |it| &it.excerpt), ..page };
-    let cluster = cluster_recording(run, &recorder.borrow(), &result.outcome, told.as_ref().or(violation));
     let additions = Additions { chances, explanation, cluster: cluster.as_ref(), summary_link, controls };
     Ok(page.html_with(&mut recorder.borrow_mut(), additions))
+}
+
+/// Does `other` in a further thread meanwhile.
+fn beside<A, B: Send>(own: impl FnOnce() -> A, other: impl Fn() -> B + Sync) -> (A, B) {
+    const STACK_BYTES: usize = 64 << 20;
+    thread::scope(|scope| {
+        let started = thread::Builder::new().stack_size(STACK_BYTES).spawn_scoped(scope, &other);
+        let own = own();
+        (own, started.map_or_else(|_| other(), |it| it.join().unwrap_or_else(|panic| resume_unwind(panic))))
+    })
 }
 
 /// Runs once more for the cluster view, if the nodes are state machines.

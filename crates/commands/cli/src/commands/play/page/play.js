@@ -3,34 +3,50 @@
 /** The fields that keep their values from page to page. */
 const KEPT_FIELDS = ["speed", "skip", "delay-by", "link-from", "link-to"];
 
+/** The parts of a page that are replaced first. */
+const FIRST_PARTS = ["header", "#opening"];
+
 class Game {
-  /** Shows a page, in place of the current one if there is one. */
+  /** Shows a page, in place of the current one if there is one. The cluster view comes first, because the rest takes longer. */
   async open(page) {
-    const data = await read_page(page), restore = this.view ? this.leave() : null;
-    if (restore) {
+    const data = await read_page(page), place = this.view ? this.leave() : null;
+    if (place) {
       document.title = page.title;
-      document.body.replaceChildren(...page.body.childNodes);
+      for (const part of FIRST_PARTS) document.querySelector(part).replaceWith(page.querySelector(part));
     }
     this.life = new AbortController();
-    this.view = show(data, this.life.signal);
-    this.listen();
-    new Controls(this.view, (what) => this.change({ at: [format_instant(this.view.state.at), what] }));
-    restore?.();
-    this.view.player.draw();
+    await show(data, this.life.signal, async (view) => {
+      this.view = view;
+      this.listen();
+      new Controls(view, (what) => this.change({ at: [format_instant(view.state.at), what] }));
+      if (!place) return;
+      this.enter(place);
+      if (!document.hidden) await new Promise((done) => requestAnimationFrame(() => setTimeout(done)));
+      performance.mark("view");
+      while (by_id("opening").nextSibling) by_id("opening").nextSibling.remove();
+      by_id("opening").after(...page.body.childNodes);
+    });
+    if (!place) return;
+    this.view.go({ at: place.at, lane: place.lane, record: -1 });
+    scrollTo(scrollX, place.top);
   }
 
-  /** Stops the current page. Returns a function that brings the next one to the same place. */
+  /** Stops the current page, and returns where the user is in it. */
   leave() {
-    const { state: { at, lane }, player: { cluster: { shown } } } = this.view, [focused, top] = [document.activeElement?.id, scrollY];
+    const { state: { at, lane }, player: { cluster: { shown } } } = this.view;
     const fields = KEPT_FIELDS.map((id) => [id, { value: by_id(id).value, checked: by_id(id).checked }]);
     this.life.abort();
-    return () => {
-      for (const [id, values] of fields) Object.assign(by_id(id), values);
-      this.view.player.cluster.choose(shown);
-      this.view.go({ at, lane, record: -1 });
-      (by_id(focused) ?? by_id("cluster")).focus({ preventScroll: true });
-      scrollTo(scrollX, top);
-    };
+    return { at, lane, shown, fields, focused: document.activeElement?.id, top: scrollY };
+  }
+
+  /** Draws the cluster view of the next page at that place. */
+  enter({ at, shown, fields, focused }) {
+    const { run, state, player } = this.view;
+    for (const [id, values] of fields) Object.assign(by_id(id), values);
+    state.at = Math.min(at, run.end);
+    player.cluster.choose(shown);
+    player.draw();
+    (by_id(focused) ?? by_id("cluster")).focus({ preventScroll: true });
   }
 
   listen() {

@@ -1,17 +1,21 @@
 // Connects the controls of the page with the cluster view, the diagram and the panels.
 
-/** Shows what `read_page` has returned. `signal` ends that, so that another page can take its place. */
-function show({ payload, cluster }, signal) {
+/** Shows what `read_page` has returned. `signal` ends that, so that another page can take its place. `after_view` is awaited
+    when the cluster view exists, and before the rest of the page is needed. */
+async function show({ payload, cluster }, signal, after_view) {
   const run = new Run(payload);
   const state = { from: 0, to: Math.max(1, run.end), at: run.violation?.at ?? 0, lane: run.violation?.lanes[0] ?? -1, record: -1, frontier: null, find: "", hits: [],
     lane_on: run.lanes.map(() => true) };
+  let is_complete = false;
+  const player = cluster === "" ? null : new Player(run, state, go, new Cluster(run, state, go, cluster));
+  await after_view?.({ run, state, go, player });
+  is_complete = true;
+
   document.body.style.setProperty("--name", `${Math.min(14, Math.max(...run.lanes.map(({ name }) => name.length)))}ch`);
   by_id("diagram-section").hidden = false;
   const canvas = by_id("diagram"), strip = by_id("overview"), past = by_id("past");
   const diagram = new Diagram(run, canvas, state), overview = new Overview(run, strip, diagram), course = new Course(run, by_id("course"), diagram);
   const states = new StatePanel(run, state, go), events = new EventsPanel(run, state, go);
-
-  const player = cluster === "" ? null : new Player(run, state, go, new Cluster(run, state, go, cluster));
 
   let [due, is_stale] = [false, true];
   /** Schedules one redraw for the next frame, however often it is called. */
@@ -34,6 +38,7 @@ function show({ payload, cluster }, signal) {
 
   /** Moves the cursor to a record, an instant or a lane. */
   function go({ record, at, lane, is_played }, follow = true) {
+    if (!is_complete) return;
     if (!is_played) player?.pause();
     const selected = state.lane;
     if (record !== undefined) state.record = record;
@@ -198,7 +203,6 @@ function show({ payload, cluster }, signal) {
   overview.draw();
   course.draw();
   document.documentElement.dataset.ready = "true";
-  return { run, state, go, player };
 }
 
 /** Makes a button copy a text, and say so for a moment. */
