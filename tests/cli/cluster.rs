@@ -70,7 +70,7 @@ fn a_correct_store_holds_and_the_pass_says_what_was_not_tried() {
         &said,
         0,
         &[
-            "not tried snapshots, pauses, 3 of the 7 mixtures of faults, membership changes",
+            "not tried snapshots, pauses, 4 of the 8 mixtures of faults, membership changes",
             "whether the copies of the nodes agree (--local-get)",
             "compare-and-set (--cas)",
             "a small limit for its log",

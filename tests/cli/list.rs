@@ -42,7 +42,7 @@ fn lists_can_be_printed_as_json() {
     let all: Value = serde_json::from_str(&said(&["list", "--json"])).unwrap();
     let raft = all["protocols"].as_array().unwrap().iter().find(|protocol| protocol["name"] == "raft").unwrap();
     assert_eq!(raft["params"][1]["default"], json!(["150ms", "300ms"]));
-    assert_eq!(all["faults"].as_array().unwrap().len(), 35);
+    assert_eq!(all["faults"].as_array().unwrap().len(), 36);
     let bugs: Value = serde_json::from_str(&said(&["list", "bugs", "--json"])).unwrap();
     assert!(bugs["faults"].is_null() && bugs["protocols"][0]["bugs"][0]["about"].is_string());
 }

@@ -148,7 +148,7 @@ fn a_built_in_client_is_rehearsed_at_the_level_cluster_and_own_operations_say_th
     let Some(lab) = with_store("") else { return };
     let workload = json!({ "clients": 4, "ops": 40, "keys": 1, "appends": 0, "cas": 0, "attempts": 1 });
     let said = gate_at_level_cluster(&lab, &json!("redis"), &workload);
-    assert_says(&said, 0, &["no failover: nothing was served without a", "6 of the 7 mixtures of faults not tried"]);
+    assert_says(&said, 0, &["no failover: nothing was served without a", "7 of the 8 mixtures of faults not tried"]);
 
     lab.write("client.sh", r#"while read l; do ./store ask 7000 GET a >&2; echo '{"type": "done", "value": 0}'; done"#);
     let workload = json!({ "clients": 2, "ops": 20, "operations": { "read": {} }, "model": "counter" });

@@ -40,7 +40,7 @@ fn a_store_that_is_wrong_without_any_fault_gets_its_verdict_at_once() {
 fn a_search_that_its_limit_ends_early_is_incomplete_and_names_a_longer_one() {
     let Some(lab) = with_replicas("") else { return };
     let said = cluster(&lab, "--for 1ms", &HTTP);
-    assert_says(&said, 0, &["INCOMPLETE: no failure in 1 seed, but the search ended before 6 of the 7", "`--for "]);
+    assert_says(&said, 0, &["INCOMPLETE: no failure in 1 seed, but the search ended before 7 of the 8", "`--for "]);
 }
 
 #[test]

@@ -48,7 +48,7 @@ fn a_pass_counts_its_failovers() {
     assert_says(
         &one_seed(&lab, ""),
         0,
-        &["the node that acknowledges writes", " failovers; 10 of the 11 mixtures of faults not tried"],
+        &["the node that acknowledges writes", " failovers; 11 of the 12 mixtures of faults not tried"],
     );
 }
 
