@@ -74,7 +74,7 @@ fn two_holders_are_shown_with_their_times_unless_the_lease_has_ended() {
     assert_eq!(
         verdict(Rule::Exclusive, &json!({ "kind": "lock", "lease": "3s" }), &lines),
         "two clients held the lock at once: holder c0 from 0.001000s to 3.000000s, with the token 7, also holder c1 \
-         from 2.001000s to the end, with the token 8, wrong c1 got the lock while c0 held it, only 2001ms into a lease \
+         from 2.001000s to the end, with the token 8, wrong c1 got the lock while c0 held it, only 2.001s into a lease \
          of 3s"
     );
     assert_eq!(verdict(Rule::Exclusive, &json!({ "kind": "lock", "lease": "2s" }), &lines), "Skip");

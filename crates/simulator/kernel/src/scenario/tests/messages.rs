@@ -389,7 +389,7 @@ fn timeline_entries() {
         ("", r#""faults": {"timeline": [{"id": "a", "at": "1s", "kind": {"drift": {"ppm": -1000000}}}]}"#),
     ]), @r#"
     "faults": {"timeline": [{"id": "a", "at": "1s", "kind": {"crsh": {}}}]}
-        line 5, column 51: faults.timeline[0].kind: unknown value "crsh"; did you mean "crash"? (known: crash, kill, power, wipe, damage, pause, slow, partition, clog, loss, delay, duplicate, sync_fail, disk_full, drift, jump, start, retire, upgrade, graceful_upgrade, disk_stall, read_error, read_only, too_many_files, dns, reset, terminate, kill_child, new_address, short_write, interrupt, preempt, jitter, request, membership, operator)
+        line 5, column 51: faults.timeline[0].kind: unknown value "crsh"; did you mean "crash"? (known: crash, kill, power, wipe, damage, pause, slow, partition, clog, loss, delay, duplicate, sync_fail, disk_full, drift, jump, start, retire, upgrade, graceful_upgrade, disk_stall, read_error, read_only, too_many_files, dns, reset, terminate, kill_child, new_address, short_write, interrupt, preempt, jitter, request, membership, operator, pause_holder)
     "faults": {"timeline": [{"id": "a", "at": "1s", "kind": {"crash": {"x": 1}}}]}
         line 5, column 70: faults.timeline[0].kind.crash.x: unknown field (known: unsynced, strike)
     "faults": {"timeline": [{"id": "a", "at": "1s", "kind": "crash"}]}
