@@ -16,10 +16,14 @@ pub(crate) struct Playing {
 
 impl Playing {
     pub(crate) fn start(lab: &Sandbox, args: &[&str]) -> Self {
-        let mut child = lab.interruptible(&["play", "--no-open"]).args(args).stdout(Stdio::piped()).spawn().unwrap();
+        Self::of(lab.interruptible(&["play", "--no-open"]).args(args))
+    }
+
+    fn of(command: &mut Command) -> Self {
+        let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
         let mut line = String::new();
         BufReader::new(child.stdout.as_mut().unwrap()).read_line(&mut line).unwrap();
-        let address = line.trim().strip_prefix("play at ").unwrap_or_else(|| panic!("{args:?}: {line}")).to_owned();
+        let address = line.trim().strip_prefix("play at ").unwrap_or_else(|| panic!("{command:?}: {line}")).to_owned();
         Self { child, address }
     }
 
@@ -106,6 +110,14 @@ fn a_reproducer_begins_with_its_run_and_its_faults_can_be_removed() {
     assert_eq!(digest(&playing.change(1, &json!("undo")).1), run["outcome"]["digest"]);
     assert!(playing.change(2, &json!({ "bug": null })).1.contains("<title>holds"));
     assert!(playing.change(3, &json!({ "seed": "7" })).1.contains(", seed 7</title>"));
+}
+
+#[test]
+fn a_users_own_protocol_is_played_by_its_name() {
+    let lab = Sandbox::new();
+    let playing = Playing::of(&mut lab.example("token_ring", &["play", "token-ring", "--no-open"]));
+    assert!(playing.page().contains("<ul id=\"faults\"></ul>") && playing.page().contains(">duplicate-token</option>"));
+    assert!(playing.change(0, &json!({ "at": ["1s", { "pause": 1 }] })).1.contains("<span>pause n1</span>"));
 }
 
 #[test]
