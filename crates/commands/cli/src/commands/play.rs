@@ -32,7 +32,6 @@ use seedstorm_campaign::runner::Runner;
 /// {scenarios:The name of a protocol, such as {protocol}, starts with clients and without faults. }The page is served
 /// on this machine only, until you press Ctrl-C.
 #[derive(Debug, clap::Args)]
-#[cfg_attr(not(feature = "play"), expect(dead_code))]
 pub(crate) struct Args {
     /// Scenario file or reproducer{scenarios:, or a protocol or a built-in scenario such as {protocol}}
     #[arg(value_name = "SCENARIO")]
