@@ -139,7 +139,10 @@ impl<'a> Edit<'a> {
         let is_beside = |it: &&MessageOverride| (it.from, it.to, it.sent_at) == (from, to, Some(sent_at));
         let sent: Vec<&MessageOverride> = self.played.fates.iter().filter(is_beside).collect();
         let gone = || "this message is not in flight, or a clog holds it".to_owned();
-        let message = *sent.get(place).filter(|_| sent_at <= self.at).ok_or_else(gone)?;
+        if sent_at > self.at {
+            return Err(gone());
+        }
+        let message = *sent.get(place).ok_or_else(gone)?;
         let mut delays = delays(message.fate);
         let next = delays.iter().position(|&delay| sent_at + delay > self.at).ok_or_else(gone)?;
         if let (Some(by), LinkEnd::Node(from), LinkEnd::Node(to)) = (delay, from, to)

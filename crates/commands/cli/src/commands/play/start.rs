@@ -38,6 +38,9 @@ fn of_scenario<'r>(args: &Args, runners: &[&'r dyn Runner], console: &Console) -
     let (runner, document) = args.changes.apply(document, runners, console)?;
     let seed = args.seed.unwrap_or(Seed(0));
     let (scenario, plan) = Job { runner, document }.prepare(seed)?;
+    if !scenario.bounds.is_empty() {
+        console.print_note("\"bounds\" is left out, also of a saved scenario, because a single run cannot decide them");
+    }
     Board::new(runner, Position::of(&scenario, &plan, seed))
 }
 
